@@ -36,7 +36,7 @@ static inline void slot_set_add(struct slot_set *set, unsigned slot)
 }
 static inline void slot_set_remove(struct slot_set *set, unsigned slot)
 {
-    set->bits[slot >> 3] &= (uint8_t) ~(1 << (slot & 7));
+    set->bits[slot >> 3] &= (uint8_t)~(1 << (slot & 7));
 }
 unsigned slot_set_count(const struct slot_set *set);
 bool slot_set_is_empty(const struct slot_set *set);

@@ -21,9 +21,7 @@ struct cli_databases {
 };
 
 #define CLI_DATABASES_OPTION                                                                       \
-    {                                                                                              \
-        "--from-database", "N", "copy only the keys of database N, into database 0"                \
-    }
+    { "--from-database", "N", "copy only the keys of database N, into database 0" }
 
 /* only: the value of CLI_DATABASES_OPTION, or NULL. False: the error is stored. */
 bool cli_databases_init(struct cli_databases *databases, struct cli *cli, const char *only);

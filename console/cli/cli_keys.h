@@ -19,11 +19,8 @@ void cli_key_list_add(struct cli_key_list *list, unsigned database, struct bytes
 
 #define CLI_KEYS_TOO_LARGE "the value is larger than the nodes accept"
 #define CLI_KEYS_REFUSED_FIELD                                                                     \
-    {                                                                                              \
-        "refused_keys",                                                                            \
-            "the first 100,000 keys that were rejected or too large, if there are any: "           \
-            "key (quoted as in redis-cli), database, reason"                                       \
-    }
+    { "refused_keys", "the first 100,000 keys that were rejected or too large, if there are any: " \
+                      "key (quoted as in redis-cli), database, reason" }
 /* Adds a key that can't be written to the list, and prints it with the reason, which must be valid
  * UTF-8 without control characters. database: the one in this cluster. */
 void cli_keys_report_refused(struct cli *cli, struct cli_key_list *list, unsigned database,

@@ -101,9 +101,8 @@ static bool cli_options_read_only(
 static bool cli_options_move_method(
     struct cli_options *options, const char *value, struct error *error)
 {
-    static const char *const names[] = {
-        [CLIENT_MOVE_ATOMIC] = "atomic", [CLIENT_MOVE_KEYS] = "keys"
-    };
+    static const char *const names[] = { [CLIENT_MOVE_ATOMIC] = "atomic",
+        [CLIENT_MOVE_KEYS] = "keys" };
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (strcmp(value, names[i]) == 0) {
             options->client.move_method = (enum client_move_method)i;

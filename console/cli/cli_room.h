@@ -24,13 +24,8 @@ struct cli_room {
 };
 
 #define CLI_ROOM_OPTION                                                                            \
-    {                                                                                              \
-        "--accept-loss", NULL, "proceed despite evictions, clock skew or another risk of loss"     \
-    }
-#define CLI_ROOM_FIELD                                                                             \
-    {                                                                                              \
-        "evicted", "keys that the cluster has evicted in the meantime"                             \
-    }
+    { "--accept-loss", NULL, "proceed despite evictions, clock skew or another risk of loss" }
+#define CLI_ROOM_FIELD { "evicted", "keys that the cluster has evicted in the meantime" }
 #define CLI_ROOM_HELP                                                                              \
     "If a node would have to evict keys to stay below its maxmemory, the command stops "           \
     "first, unless you accept the evictions at the prompt or use --accept-loss. Even then, the "   \

@@ -95,7 +95,7 @@ void import_copy_group(struct import *import, size_t count)
             (struct import_key){ .import = import, .name = import->keys[i].name, .bytes = -1 };
     import_read_sizes(import, count);
     for (size_t at = 0, part; at < count && import->failure[0] == '\0' && !import->outdated;
-         at += part) {
+        at += part) {
         part = import_count_part(import, &import->keys[at], count - at);
         int64_t average = (int64_t)(import_copy_part(import, &import->keys[at], part) / part);
         import->key_bytes = average > import->key_bytes / 2 ? average : import->key_bytes / 2;

@@ -256,7 +256,7 @@ static void follow_copy_functions(struct import_follow *follow)
     import_read_functions(import);
     bool ok = !follow_has_failed(follow);
     for (void *at = json_object_iter(deleted); ok && at != NULL;
-         at = json_object_iter_next(deleted, at))
+        at = json_object_iter_next(deleted, at))
         ok = cli_functions_delete(import->cli, bytes_of(json_object_iter_key(at)), import->written);
     json_object_update_new(deleted, follow->past_libraries);
     follow->past_libraries = deleted;
@@ -337,7 +337,7 @@ static int64_t follow_count_strays(struct follow_source *source)
     {
         import_open_source(import, &source->address, (unsigned)strtoul(number, NULL, 10));
         for (void *at = json_object_iter(names); at != NULL && !follow_has_failed(source->follow);
-             at = json_object_iter_next(names, at))
+            at = json_object_iter_next(names, at))
             count += follow_has_stray(
                 import, (struct bytes){ json_object_iter_key(at), json_object_iter_key_len(at) });
     }
@@ -448,7 +448,7 @@ static json_t *follow_select_names(json_t *all, const struct slot_set *slots)
     json_object_foreach(all, number, names)
     {
         for (void *at = json_object_iter(names); at != NULL;
-             at = json_object_iter_next(names, at)) {
+            at = json_object_iter_next(names, at)) {
             struct bytes name = { json_object_iter_key(at), json_object_iter_key_len(at) };
             if (slot_set_has(slots, slot_of_key(name)))
                 follow_add_name(selected, strtoull(number, NULL, 10), name);

@@ -95,7 +95,7 @@ static int64_t import_count_hidden_at(struct client_node *connection)
     reply = import_ask_for_count(connection, &BYTES("EXEC"), 1, &failed);
     failed |= reply_is_error(reply) && strstr(reply->str, "BUSY") != NULL; /* in EXECABORT */
     for (unsigned i = 0;
-         reply != NULL && reply->elements == HIDDEN_KEYS_REQUESTS && i < reply->elements; i++)
+        reply != NULL && reply->elements == HIDDEN_KEYS_REQUESTS && i < reply->elements; i++)
         hidden_keys_take(&hidden, i, reply->element[i], &node);
     freeReplyObject(reply);
     return failed ? -1 : node.hidden_keys;

@@ -76,7 +76,7 @@ static int rolling_to_check_modules(struct cli *cli, struct cli_node *node, bool
     bool vector_sets = false;
     if (!ASK(cli, node, BYTES("INFO"), BYTES("modules")) || !reply_text(node->reply, &info))
         return rolling_to_fail_asking(cli, node, "INFO");
-    while (rolling_to_next_name(&info, "\nmodule:name=", &name)) {
+    while (rolling_to_next_name(&info, "\nmodule:name=", &name))
         if (bytes_is(name, "vectorset"))
             vector_sets = true;
         else if (bytes_is(name, "ReJSON") || bytes_is(name, "json"))
@@ -90,7 +90,6 @@ static int rolling_to_check_modules(struct cli *cli, struct cli_node *node, bool
                 "%s has loaded the module %.*s, and slotd supports neither modules nor their data. "
                 "If you don't use the module, remove it from all nodes first",
                 node->name, BYTES_SHOWN(name, 60));
-    }
     return vector_sets && primary ? rolling_to_check_vector_sets(cli, node) : CLI_DONE;
 }
 

@@ -272,8 +272,8 @@ static size_t secret_words_find_quoted(const char *text, char quote, struct byte
     if (bytes_start_with(word, bytes_of(text)))
         return strlen(text);
     for (const char *end = strchr(text, quote);
-         end != NULL && memmem(word.data, word.len, text, (size_t)(end - text)) != NULL;
-         end = strchr(end + 1, quote))
+        end != NULL && memmem(word.data, word.len, text, (size_t)(end - text)) != NULL;
+        end = strchr(end + 1, quote))
         found = (size_t)(end - text);
     return found;
 }

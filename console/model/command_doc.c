@@ -50,7 +50,7 @@ static void command_doc_write_all(
     struct buffer *out, const redisReply *arguments, const char *between, int depth)
 {
     for (size_t i = 0; arguments != NULL && i < arguments->elements && out->len < DOC_TEXT_MAX;
-         i++) {
+        i++) {
         if (i > 0)
             buffer_append_text(out, between);
         command_doc_write(out, arguments->element[i], depth);

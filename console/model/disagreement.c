@@ -111,7 +111,7 @@ static void disagreement_check_missing(struct disagreements *all, int from)
     for (size_t i = 0; i < view->line_count; i++)
         for (size_t r = 0; r < view->lines[i].node->range_count; r++)
             for (unsigned s = view->lines[i].node->ranges[r].first;
-                 s <= view->lines[i].node->ranges[r].last; s++)
+                s <= view->lines[i].node->ranges[r].last; s++)
                 slot_set_remove(&missing, s);
     if (!slot_set_is_empty(&missing))
         disagreement_add(all, from, from, "sees no owner for %s", format_slots(&missing).text);

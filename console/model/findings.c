@@ -229,7 +229,7 @@ static const struct model_event *findings_logged_before(
 {
     const struct model_event *event;
     for (size_t ago = 0; (event = model_log_at(log, ago)) != NULL && event->severity != MODEL_GOOD;
-         ago++)
+        ago++)
         if (event->kind == MODEL_EVENT_FINDING && strcmp(event->text, finding->text) == 0)
             return event;
     return NULL;
@@ -296,7 +296,7 @@ static void findings_write_past(const char *text, char *past, size_t size)
         if (predicts)
             break;
         for (size_t i = 0; verb == NULL && i < sizeof findings_verbs / sizeof *findings_verbs;
-             i++) {
+            i++) {
             size_t verb_len = strlen(findings_verbs[i][0]);
             if (strncmp(at, findings_verbs[i][0], verb_len) == 0 && strchr(" ,:;", at[verb_len])) {
                 verb = findings_verbs[i][1];

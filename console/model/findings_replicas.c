@@ -238,7 +238,7 @@ static void findings_find_no_link(
         else if (primary != MODEL_NOBODY)
             failure = findings_link_failure(node, model->nodes[primary]);
         for (size_t f = 0; f < sizeof findings_link_failures / sizeof *findings_link_failures;
-             f++) {
+            f++) {
             if (strstr(failure, findings_link_failures[f].part) != NULL) {
                 meaning = findings_link_failures[f].meaning;
                 advice = findings_link_failures[f].advice;

@@ -493,7 +493,7 @@ static void key_count_give_up(struct model_key_count *count, const struct slot_s
 static void key_count_take_stats(struct counting *counting, const redisReply *reply)
 {
     for (size_t i = 0; reply != NULL && reply->type == REDIS_REPLY_ARRAY && i < reply->elements;
-         i++)
+        i++)
         key_count_take_stats_of(counting, reply->element[i]);
     if (counting->count->stats_only) {
         key_count_give_up(counting->count, counting->span);

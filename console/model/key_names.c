@@ -99,7 +99,7 @@ void key_names_sort(struct key_names *names)
         bool is_old =
             new == names->added_count ||
             (old < names->count && key_names_compare(&names->sorted[old], &names->added[new]) <= 0);
-        const struct key_name *name = is_old ? names->sorted[old++] : names->added[new ++];
+        const struct key_name *name = is_old ? names->sorted[old++] : names->added[new++];
         if (count == 0 || key_names_compare(&merged[count - 1], &name) != 0)
             merged[count++] = name;
     }

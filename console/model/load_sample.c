@@ -224,7 +224,7 @@ static void load_sample_take_positions(void *context, struct client_answer *answ
     if (node != NULL)
         permission_keep(node, PERMISSION_KEY_POSITIONS, permission_is_denial(reply));
     for (size_t i = 0; answer->error == NULL && i < reply->elements && i < sample->name_count;
-         i++) {
+        i++) {
         const redisReply *command = reply->element[i];
         if (command->type == REDIS_REPLY_ARRAY && command->elements > 3 &&
             command->element[3]->type == REDIS_REPLY_INTEGER)

@@ -424,7 +424,7 @@ static bool lost_keys_is_awaited(const struct model *model, int index)
     if (former->last_seen.is_replica && lost_keys_stands_in(model, index))
         return false; /* it still has the keys */
     for (size_t i = 0;
-         former->slot_count == 0 && former->last_seen.slots > 0 && i < model->node_count; i++) {
+        former->slot_count == 0 && former->last_seen.slots > 0 && i < model->node_count; i++) {
         struct lost_keys_sets sets = lost_keys_find_sets(model, model->nodes[i]);
         for (unsigned set = 0; set < sets.count; set++)
             if (sets.seen[set] == &former->last_seen)

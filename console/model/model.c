@@ -109,7 +109,7 @@ bool model_is_forgotten(const struct model *model, int about)
 bool model_is_outsider(const struct model *model, int about)
 {
     for (int i = 0; model->nodes[about]->contact == MODEL_ANSWERED && i < (int)model->node_count;
-         i++) {
+        i++) {
         const struct model_node *other = model->nodes[i];
         if (other->slot_count > 0 && other->has_view && other->contact == MODEL_ANSWERED &&
             model_find_line(model, i, about) == NULL && model_find_line(model, about, i) != NULL)

@@ -38,7 +38,7 @@ int64_t probe_commands_count(const struct probe_commands *commands, struct bytes
     if (commands->writes == NULL)
         return -1;
     for (const char *end = stats.data + stats.len, *line = stats.data, *next; line < end;
-         line = next) {
+        line = next) {
         const char *stop = memchr(line, '\n', (size_t)(end - line));
         next = stop != NULL ? stop + 1 : end;
         struct bytes all = { line, (size_t)(next - line) };

@@ -749,7 +749,7 @@ struct recovery recovery_find(const struct model *model, int primary, int replic
         recovery.lost_replica != MODEL_NOBODY && recovery.copy != RECOVERY_FULL_COPY;
     for (unsigned r = 0; r < lost_count && recovery.copy == RECOVERY_FULL_COPY &&
                          (model_node_is_lost(node) || node->figures.keys == 0);
-         r++) {
+        r++) {
         if (recovery_was_seen_diverged(model, model->nodes[lost[r]], model->nodes[replica]) ||
             lost[r] == recovery_find_stalled_replica(model, primary)) {
             recovery.lost_has_more = true;

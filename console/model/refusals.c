@@ -70,7 +70,7 @@ static bool refusals_is_unexplained(const struct model_node *replica, const stru
 bool refusals_are_wanted(const struct model *model, const struct model_node *primary)
 {
     for (size_t i = 0; i < model->node_count && !permission_is_refused(primary, PERMISSION_ACL_LOG);
-         i++)
+        i++)
         if (refusals_is_unexplained(model->nodes[i], &primary->id))
             return true;
     return false;

@@ -376,7 +376,7 @@ static void last_seen_mark_nodes(struct model *model, const struct last_seen_los
         if (loss->is_of_move)
             memcpy(model->move_loss, loss->text, sizeof model->move_loss);
         for (int n = 0; (named != MODEL_NOBODY || loss->is_of_move) && n < (int)model->node_count;
-             n++) {
+            n++) {
             struct model_node *node = model->nodes[n];
             if (model_may_share_shard(model, n, named)) {
                 node->has_lost_keys = true;

@@ -63,7 +63,7 @@ static bool move_record_has_part(struct bytes name, const char *const *parts, si
 static void move_record_add_command(struct move_stats *stats, struct bytes name, int64_t calls)
 {
     for (size_t i = 0; i < sizeof move_record_deleting_many / sizeof *move_record_deleting_many;
-         i++) {
+        i++) {
         if (bytes_is(name, move_record_deleting_many[i].name)) {
             stats->emptied += move_record_deleting_many[i].slots * calls;
             return;

@@ -42,7 +42,7 @@ int plan_add_node(struct plan *plan, const struct model *model, int index)
         snprintf(node->letter, sizeof node->letter, "%s", model->shards[from->shard].letter);
     node->slots_before = node->slots_after = from->slot_count;
     for (unsigned first = 0, last, ranges = 0; slot_set_next_range(&from->slots, &first, &last);
-         first = last + 1) {
+        first = last + 1) {
         node->first_slot = ranges++ == 0 ? first : node->first_slot;
         node->last_slot = last;
     }

@@ -63,7 +63,7 @@ static bool step_disk_is_reconfigured(const struct operation *operation, int ind
 {
     const struct plan *plan = &operation->plan;
     for (const struct plan_step *step = plan->steps; step < plan->steps + plan->step_count;
-         step++) {
+        step++) {
         bool assigns = step->kind == PLAN_FAILOVER_STEP
                            ? plan->mode == PLAN_FAILOVER_PLAIN
                            : step->kind == PLAN_MOVE || step->kind == PLAN_REPLICATE ||

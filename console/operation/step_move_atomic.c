@@ -580,7 +580,7 @@ void step_atomic_begin_batch(struct operation *operation)
         step_move_empties_source(operation) || step_move_save_applies_to_any(operation);
     unsigned most = left > 1 && moves_last_alone ? left - 1 : left;
     for (unsigned slot = 0, count = 0; slot < SLOT_COUNT && count < MIN(atomic->size, most);
-         slot++) {
+        slot++) {
         if (!slot_set_has(&move->left, slot) || slot_set_has(&move->with_streams, slot))
             continue;
         if (!step_atomic_has_room(operation, slot, &keys) && count > 0)

@@ -453,7 +453,7 @@ static void step_count_ask(struct operation *operation)
     struct step_move *move = operation->move;
     struct move_count *count = &move->count;
     for (; !count->is_given_up && count->next < SLOT_COUNT && count->waiting < WINDOW;
-         count->next++) {
+        count->next++) {
         char number[8];
         if (count->record.keys[count->next] == 0)
             continue;

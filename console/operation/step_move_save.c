@@ -155,13 +155,12 @@ bool step_move_save_applies_to_any(const struct operation *operation)
 static void step_move_save_check_new_primaries(struct operation *operation)
 {
     const struct model *model = operation->options.model;
-    for (int i = 0; i < (int)model->node_count; i++) {
+    for (int i = 0; i < (int)model->node_count; i++)
         if (model->nodes[i]->slot_count > 0 && guard_relies_on_snapshots(model, i) &&
             plan_find_node(&operation->plan, &model->nodes[i]->id) == PLAN_NO_NODE)
             step_move_save_fail(operation, operation->move->source,
                 finding_node_name(model, i).text,
                 "it became a primary during the move. Resuming the move runs BGSAVE on it");
-    }
 }
 
 bool step_move_save_before_last(struct operation *operation)

@@ -90,7 +90,7 @@ static void step_setup_add_slots(struct operation *operation, const struct plan_
 {
     enum { DIGITS = 8 };
     size_t most = 2 * (size_t)slot_set_count(step->slots), argc = 2;
-    char(*numbers)[DIGITS] = memory_alloc((most + 1) * sizeof *numbers);
+    char (*numbers)[DIGITS] = memory_alloc((most + 1) * sizeof *numbers);
     struct bytes *argv = memory_alloc((2 + most) * sizeof *argv);
     unsigned first = 0, last;
     argv[0] = BYTES("CLUSTER");
@@ -331,7 +331,7 @@ static void step_setup_forget(struct operation *operation, const struct plan_ste
 void step_setup(struct operation *operation)
 {
     static void (*const functions[PLAN_STEP_KINDS])(
-        struct operation * operation, const struct plan_step *step) = {
+        struct operation *operation, const struct plan_step *step) = {
         [PLAN_ADD_SLOTS] = step_setup_add_slots,
         [PLAN_SET_EPOCH] = step_setup_set_epoch,
         [PLAN_MEET] = step_setup_meet,

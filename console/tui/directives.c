@@ -120,7 +120,7 @@ void directives_read(struct directives *directives, const struct node_query *ans
         qsort(pairs, count, sizeof *pairs, directives_compare_pairs);
     for (size_t first = 0, end; first < count; first = end) {
         for (end = first + 1; end < count && strcmp(pairs[end].name, pairs[first].name) == 0;
-             end++) {
+            end++) {
         }
         MEMORY_RESERVE(directives->items, directives->capacity, directives->count + 1);
         directives->items[directives->count++] = directives_make(&pairs[first], end - first);

@@ -312,7 +312,7 @@ static bool document_compare_arrays(struct document_pair *pair)
     struct document_span at = { 0 }, end = { pair->old.count, pair->new.count };
     while (
         end.old > 0 && end.new > 0 && bytes_equal(old[end.old - 1].value, new[end.new - 1].value))
-        end.old--, end.new --;
+        end.old--, end.new--;
     size_t index = 0;
     bool ok = true;
     while (ok && (at.old < end.old || at.new < end.new)) {
@@ -320,7 +320,7 @@ static bool document_compare_arrays(struct document_pair *pair)
         if (gap.old == 0 && gap.new == 0)
             gap.old = gap.new = 1;
         for (size_t i = 0; ok && (i < gap.old || i < gap.new); i++, index++) {
-            struct bytes value = i < gap.new ? new[at.new ++].value : BYTES("");
+            struct bytes value = i < gap.new ? new[at.new++].value : BYTES("");
             ok = i < gap.old
                      ? document_compare_child(pair, BYTES(""), index, old[at.old++].value, value)
                      : document_insert(pair, index, at.old == pair->old.count, value);

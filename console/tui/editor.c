@@ -178,7 +178,7 @@ static void editor_ended(evutil_socket_t fd, short what, void *context)
     editor->pid = 0;
     tui_take_back_terminal(tui);
     struct bytes result = editor_take_text(editor, status, &text);
-    void (*done)(struct tui * tui, void *done_context, struct bytes text) = editor->done;
+    void (*done)(struct tui *tui, void *done_context, struct bytes text) = editor->done;
     void *done_context = editor->context;
     tui->editor = NULL;
     editor_free(editor);

@@ -195,7 +195,7 @@ static struct model_event *event_file_load(const struct event_file *file, size_t
     struct model_event *events = NULL, event;
     size_t capacity = 0, read = 0;
     for (const char *line = text.data, *end = text.data + text.len, *stop; line < end;
-         line = stop + 1) {
+        line = stop + 1) {
         stop = memchr(line, '\n', (size_t)(end - line));
         stop = stop != NULL ? stop : end;
         if (event_file_parse(line, (size_t)(stop - line), &event)) {

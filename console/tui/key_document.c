@@ -48,7 +48,7 @@ struct key_document {
     struct key_document_choice {
         uint64_t id;
         bool is_open;
-    } * choices; /* owned; the containers that the user has opened or closed */
+    } *choices; /* owned; the containers that the user has opened or closed */
     size_t choice_count, choice_capacity;
     struct list list;
 };
@@ -86,7 +86,7 @@ static void key_document_add_rows(struct key_document *document, struct key_docu
     struct key_document_row next = { .parent = document->count, .level = row.level + 1 };
     document->rows[document->count++] = row;
     for (; row.is_open && document->count < ROWS_MAX && document_next_child(value, &next.child);
-         next.index++) {
+        next.index++) {
         next.id = next.child.name.len > 0
                       ? list_id_add(row.id, next.child.name.data, next.child.name.len)
                       : list_id_add(row.id, &next.index, sizeof next.index);

@@ -88,7 +88,7 @@ struct acl_loaded {
     struct acl_loaded_user {
         char *name;            /* owned */
         struct acl_user *user; /* owned */
-    } * items;                 /* owned */
+    } *items;                  /* owned */
     size_t count;
     struct dict names; /* the extra bytes of each are its index in `items`, a size_t */
 };

@@ -725,7 +725,7 @@ static size_t bus_thread_count_all_keys(void *context)
     for (unsigned database = 0; database < store_databases(bus_thread.store); database++)
         count += (size_t)store_key_count(bus_thread.store, database);
     for (unsigned database = 0; count == 0 && database < store_databases(bus_thread.store);
-         database++)
+        database++)
         count = bus_thread_finds_key(database);
     return count;
 }

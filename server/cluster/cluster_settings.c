@@ -9,9 +9,7 @@
 /* All directives that the state machine reads, and the fields that get them. Any of them may change
  * while it runs. */
 #define SETTING(id, field)                                                                         \
-    {                                                                                              \
-        id, offsetof(struct cluster_config, field), sizeof(((struct cluster_config *)NULL)->field) \
-    }
+    { id, offsetof(struct cluster_config, field), sizeof(((struct cluster_config *)NULL)->field) }
 static const struct cluster_setting {
     enum config_id id;
     size_t offset, size; /* of the field */

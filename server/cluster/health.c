@@ -154,7 +154,7 @@ static bool health_should_await_load(const struct cluster *cluster, const struct
 bool health_is_newer_node_loading(const struct cluster *cluster)
 {
     for (size_t i = 0; cluster->now < cluster->health.loading_end && i < cluster->nodes.count;
-         i++) {
+        i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         if (cluster->now < node->load.end && health_should_await_load(cluster, node))
             return true;

@@ -610,6 +610,6 @@ void message_swap_ports(char *data, size_t len)
         return;
     size_t at = MESSAGE_HEADER_SIZE;
     for (unsigned left = message_get16(data + AT_COUNT);
-         left > 0 && len - at >= MESSAGE_GOSSIP_SIZE; left--, at += MESSAGE_GOSSIP_SIZE)
+        left > 0 && len - at >= MESSAGE_GOSSIP_SIZE; left--, at += MESSAGE_GOSSIP_SIZE)
         message_swap16(data + at + GOSSIP_AT_PORT, data + at + GOSSIP_AT_OTHER_PORT);
 }

@@ -162,7 +162,7 @@ bool node_role_awaits_successor(const struct cluster *cluster)
 {
     const struct cluster_node *primary = cluster->myself->primary;
     for (size_t i = 0; primary != NULL && primary->slot_count == 0 && i < cluster->nodes.count;
-         i++) {
+        i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         if (node->succeeds && node_votes(node) && node_role_awaits_shard(cluster, node))
             return true;

@@ -102,11 +102,10 @@ static bool client_tracking_check_prefixes(
             if (client_tracking_overlaps(options->prefixes[i], existing[k]))
                 apart = client_tracking_refuse_overlap(
                     call, options->prefixes[i], existing[k], "an existing");
-        for (size_t k = i + 1; k < options->count && apart; k++) {
+        for (size_t k = i + 1; k < options->count && apart; k++)
             if (client_tracking_overlaps(options->prefixes[i], options->prefixes[k]))
                 apart = client_tracking_refuse_overlap(
                     call, options->prefixes[i], options->prefixes[k], "another provided");
-        }
     }
     free(existing);
     return apart;

@@ -203,21 +203,18 @@ static void dump_restore(struct call *call)
 /* ---- The table ---- */
 
 #define RESTORE_ROW(name, more_flags, of, group_text, since_text, summary_text, internal)          \
-    {                                                                                              \
-        name, dump_restore, -4, CMD_WRITE | CMD_DENYOOM | (more_flags),                            \
-            KEYS(ONE_KEY(KEY_OW | KEY_UPDATE)),                                                    \
-            .categories = of, .group = group_text, .since = since_text,                            \
-            .complexity = "O(1) for a string; O(N) for N elements", .summary = summary_text,       \
-            .history =                                                                             \
-                HISTORY({ "3.0.0", "New option `REPLACE`" }, { "5.0.0", "New option `ABSTTL`" },   \
-                    { "5.0.0", "New options `IDLETIME` and `FREQ`" }),                             \
-            .args = ARGS(KEY_ARG, ARG("ttl", ARG_INTEGER), ARG("serialized-value", ARG_STRING),    \
-                OPTION("replace", ARG_PURE_TOKEN, "REPLACE", "3.0.0"),                             \
-                OPTION("absttl", ARG_PURE_TOKEN, "ABSTTL", "5.0.0"),                               \
-                OPTION("seconds", ARG_INTEGER, "IDLETIME", "5.0.0"),                               \
-                OPTION("frequency", ARG_INTEGER, "FREQ", "5.0.0")),                                \
-            .is_internal = internal                                                                \
-    }
+    { name, dump_restore, -4, CMD_WRITE | CMD_DENYOOM | (more_flags),                              \
+        KEYS(ONE_KEY(KEY_OW | KEY_UPDATE)), .categories = of, .group = group_text,                 \
+        .since = since_text, .complexity = "O(1) for a string; O(N) for N elements",               \
+        .summary = summary_text,                                                                   \
+        .history = HISTORY({ "3.0.0", "New option `REPLACE`" },                                    \
+            { "5.0.0", "New option `ABSTTL`" }, { "5.0.0", "New options `IDLETIME` and `FREQ`" }), \
+        .args = ARGS(KEY_ARG, ARG("ttl", ARG_INTEGER), ARG("serialized-value", ARG_STRING),        \
+            OPTION("replace", ARG_PURE_TOKEN, "REPLACE", "3.0.0"),                                 \
+            OPTION("absttl", ARG_PURE_TOKEN, "ABSTTL", "5.0.0"),                                   \
+            OPTION("seconds", ARG_INTEGER, "IDLETIME", "5.0.0"),                                   \
+            OPTION("frequency", ARG_INTEGER, "FREQ", "5.0.0")),                                    \
+        .is_internal = internal }
 
 const struct command dump_commands[] = {
     { "dump", dump_command, 2, CMD_READONLY, KEYS(ONE_KEY(KEY_RO | KEY_ACCESS)), .group = "generic",

@@ -183,14 +183,11 @@ static const struct command_arg condition_args[] = { TOKEN("nx", "NX"), TOKEN("x
     TOKEN("gt", "GT"), TOKEN("lt", "LT"), { 0 } };
 
 #define EXPIRE_ROW(name, run, of, since_text, summary_text, time)                                  \
-    {                                                                                              \
-        name, run, -3, WRITE, KEYS(ONE_KEY(KEY_RW | KEY_UPDATE)),                                  \
-            .group = "generic", .since = since_text, .complexity = "O(1)",                         \
-            .summary = summary_text,                                                               \
-            .history = HISTORY({ "7.0.0", "New options `NX`, `XX`, `GT` and `LT`" }),              \
-            .args = ARGS(KEY_ARG, ARG(time, of),                                                   \
-                { "condition", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, "7.0.0", condition_args })        \
-    }
+    { name, run, -3, WRITE, KEYS(ONE_KEY(KEY_RW | KEY_UPDATE)), .group = "generic",                \
+        .since = since_text, .complexity = "O(1)", .summary = summary_text,                        \
+        .history = HISTORY({ "7.0.0", "New options `NX`, `XX`, `GT` and `LT`" }),                  \
+        .args = ARGS(KEY_ARG, ARG(time, of),                                                       \
+            { "condition", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, "7.0.0", condition_args }) }
 
 const struct command expire_commands[] = { EXPIRE_ROW("expire", expire_command, ARG_INTEGER,
                                                "1.0.0", "Sets the time to live of a key in seconds",

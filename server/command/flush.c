@@ -369,15 +369,12 @@ static const struct command_arg mode_args[] = { { "async", ARG_PURE_TOKEN, 0, "A
     { "sync", ARG_PURE_TOKEN, 0, "SYNC", 0, "6.2.0", NULL }, { 0 } };
 
 #define FLUSH_ROW(name, run, use, complexity_text, summary_text)                                   \
-    {                                                                                              \
-        name, run, -1, CMD_WRITE | CMD_ALL_SLOTS,                                                  \
-            .categories = "@keyspace @dangerous", .group = "server", .since = "1.0.0",             \
-            .complexity = complexity_text, .summary = summary_text, .database_use = use,           \
-            .tips = TIPS("request_policy:all_shards", "response_policy:all_succeeded"),            \
-            .history =                                                                             \
-                HISTORY({ "4.0.0", "New option `ASYNC`" }, { "6.2.0", "New option `SYNC`" }),      \
-            .args = ARGS({ "async", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, NULL, mode_args })           \
-    }
+    { name, run, -1, CMD_WRITE | CMD_ALL_SLOTS, .categories = "@keyspace @dangerous",              \
+        .group = "server", .since = "1.0.0", .complexity = complexity_text,                        \
+        .summary = summary_text, .database_use = use,                                              \
+        .tips = TIPS("request_policy:all_shards", "response_policy:all_succeeded"),                \
+        .history = HISTORY({ "4.0.0", "New option `ASYNC`" }, { "6.2.0", "New option `SYNC`" }),   \
+        .args = ARGS({ "async", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, NULL, mode_args }) }
 
 const struct command flush_commands[] = {
     FLUSH_ROW("flushall", flush_flushall, DATABASE_ALL,

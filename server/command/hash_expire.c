@@ -569,17 +569,11 @@ static const struct command_arg hgetex_time_args[] = { TIME_ARGS, TOKEN("persist
     { 0 } };
 static const struct command_arg hsetex_time_args[] = { TIME_ARGS, TOKEN("keepttl", "KEEPTTL"),
     { 0 } };
-#define FIELDS_ARG                                                                                 \
-    {                                                                                              \
-        "fields", ARG_BLOCK, 0, "FIELDS", 0, NULL, field_args                                      \
-    }
+#define FIELDS_ARG { "fields", ARG_BLOCK, 0, "FIELDS", 0, NULL, field_args }
 
 #define FIELDS_ROW(name, function, arity, command_flags, access, version, text, ...)               \
-    {                                                                                              \
-        name, function, arity, command_flags, KEYS(ONE_KEY(access)),                               \
-            .group = "hash", .since = version, .complexity = "O(N) for N given fields",            \
-            .summary = text, __VA_ARGS__                                                           \
-    }
+    { name, function, arity, command_flags, KEYS(ONE_KEY(access)), .group = "hash",                \
+        .since = version, .complexity = "O(N) for N given fields", .summary = text, __VA_ARGS__ }
 #define EXPIRE_ROW(name, function, text, time_name, time_type)                                     \
     FIELDS_ROW(name, function, -6, FAST_WRITE, KEY_RW | KEY_UPDATE, "7.4.0", text,                 \
         .args = ARGS(KEY_ARG, ARG(time_name, time_type),                                           \

@@ -42,9 +42,8 @@ static bool hotkeys_command_parse_number(
 static bool hotkeys_command_parse_metrics(
     struct call *call, int *at, struct hotkeys_options *options)
 {
-    static const char *const names[HOTKEYS_METRICS] = {
-        [HOTKEYS_CPU] = "CPU", [HOTKEYS_NET] = "NET"
-    };
+    static const char *const names[HOTKEYS_METRICS] = { [HOTKEYS_CPU] = "CPU",
+        [HOTKEYS_NET] = "NET" };
     int64_t count;
     if (call->argc < *at + 2 || !bytes_is(call->argv[(*at)++], "METRICS"))
         return hotkeys_command_refuse(call, "METRICS parameter is required");
@@ -228,9 +227,8 @@ static size_t hotkeys_command_reply_keys(
 /* The map is in an array, to which a proxy can add the maps of other nodes. */
 static void hotkeys_command_get(struct call *call)
 {
-    static const char *const lists[HOTKEYS_METRICS] = {
-        [HOTKEYS_CPU] = "by-cpu-time-us", [HOTKEYS_NET] = "by-net-bytes"
-    };
+    static const char *const lists[HOTKEYS_METRICS] = { [HOTKEYS_CPU] = "by-cpu-time-us",
+        [HOTKEYS_NET] = "by-net-bytes" };
     struct hotkeys_report report;
     struct reply *reply = call->reply;
     if (!hotkeys_get(&report)) {

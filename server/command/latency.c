@@ -278,7 +278,7 @@ static void latency_command_histogram(struct call *call)
             continue;
         count += latency_command_reply_histogram(call->reply, entry->id, sum);
         for (unsigned id = entry->id + 1;
-             id < command_count() && command_by_id(id)->parent == entry->command; id++)
+            id < command_count() && command_by_id(id)->parent == entry->command; id++)
             count += latency_command_reply_histogram(call->reply, id, sum);
     }
     reply_deferred_map(call->reply, mark, count);

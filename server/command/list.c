@@ -324,12 +324,10 @@ static void list_lpos(struct call *call)
 /* ---- The table ---- */
 
 #define PUSH_ROW(name, run, version, several_since, text)                                          \
-    {                                                                                              \
-        name, run, -3, CMD_WRITE | CMD_DENYOOM | CMD_FAST, KEYS(ONE_KEY(KEY_RW | KEY_INSERT)),     \
-            .group = "list", .since = version, .complexity = "O(N) for N given elements",          \
-            .summary = text, .args = ARGS(KEY_ARG, ARG_MANY("element", ARG_STRING)),               \
-            .history = HISTORY({ several_since, "Takes several elements" })                        \
-    }
+    { name, run, -3, CMD_WRITE | CMD_DENYOOM | CMD_FAST, KEYS(ONE_KEY(KEY_RW | KEY_INSERT)),       \
+        .group = "list", .since = version, .complexity = "O(N) for N given elements",              \
+        .summary = text, .args = ARGS(KEY_ARG, ARG_MANY("element", ARG_STRING)),                   \
+        .history = HISTORY({ several_since, "Takes several elements" }) }
 
 static const struct command_arg insert_args[] = { TOKEN("before", "BEFORE"),
     TOKEN("after", "AFTER"), { 0 } };

@@ -139,21 +139,17 @@ static void list_blmpop(struct call *call)
 /* ---- The table ---- */
 
 #define POP_ROW(name, run, text)                                                                   \
-    {                                                                                              \
-        name, run, -2, CMD_WRITE | CMD_FAST, KEYS(ONE_KEY(KEY_RW | KEY_ACCESS | KEY_DELETE)),      \
-            .group = "list", .since = "1.0.0", .complexity = "O(N) for N returned elements",       \
-            .summary = text, .args = ARGS(KEY_ARG, OPTION("count", ARG_INTEGER, NULL, "6.2.0")),   \
-            .history = HISTORY({ "6.2.0", "New argument `count`" })                                \
-    }
+    { name, run, -2, CMD_WRITE | CMD_FAST, KEYS(ONE_KEY(KEY_RW | KEY_ACCESS | KEY_DELETE)),        \
+        .group = "list", .since = "1.0.0", .complexity = "O(N) for N returned elements",           \
+        .summary = text, .args = ARGS(KEY_ARG, OPTION("count", ARG_INTEGER, NULL, "6.2.0")),       \
+        .history = HISTORY({ "6.2.0", "New argument `count`" }) }
 
 #define BLOCKING_POP_ROW(name, run, text)                                                          \
-    {                                                                                              \
-        name, run, -3, CMD_WRITE | CMD_BLOCKING,                                                   \
-            KEYS(KEYS_AT(1, KEY_RW | KEY_ACCESS | KEY_DELETE, -2)),                                \
-            .group = "list", .since = "2.0.0", .complexity = "O(N) for N given keys",              \
-            .summary = text, .args = ARGS(ARG_MANY("key", ARG_KEY), ARG("timeout", ARG_DOUBLE)),   \
-            .history = HISTORY({ "6.0.0", "`timeout` may be fractional" })                         \
-    }
+    { name, run, -3, CMD_WRITE | CMD_BLOCKING,                                                     \
+        KEYS(KEYS_AT(1, KEY_RW | KEY_ACCESS | KEY_DELETE, -2)), .group = "list", .since = "2.0.0", \
+        .complexity = "O(N) for N given keys", .summary = text,                                    \
+        .args = ARGS(ARG_MANY("key", ARG_KEY), ARG("timeout", ARG_DOUBLE)),                        \
+        .history = HISTORY({ "6.0.0", "`timeout` may be fractional" }) }
 
 const struct command list_pop_commands[] = {
     { "blmpop", list_blmpop, -5, CMD_WRITE | CMD_BLOCKING | CMD_MOVABLE_KEYS,

@@ -67,12 +67,9 @@ static void object_refcount(struct call *call)
 }
 
 #define OBJECT_ROW(name, run, since_text, summary_text)                                            \
-    {                                                                                              \
-        name, run, 3, CMD_READONLY, KEYS(KEYS_AT(2, KEY_RO, 0)),                                   \
-            .categories = "@keyspace", .group = "generic", .since = since_text,                    \
-            .complexity = "O(1)", .summary = summary_text,                                         \
-            .tips = TIPS("nondeterministic_output"), .args = ARGS(KEY_ARG)                         \
-    }
+    { name, run, 3, CMD_READONLY, KEYS(KEYS_AT(2, KEY_RO, 0)), .categories = "@keyspace",          \
+        .group = "generic", .since = since_text, .complexity = "O(1)", .summary = summary_text,    \
+        .tips = TIPS("nondeterministic_output"), .args = ARGS(KEY_ARG) }
 
 static const struct command object_subcommands[] = {
     OBJECT_ROW("encoding", object_encoding, "2.2.3", "Returns the encoding of the value of a key"),

@@ -55,7 +55,7 @@ static void pubsub_command_unsubscribe_all(struct call *call, enum channel_kind 
     struct subscription *each;
     bool any = false;
     for (size_t cursor = 0; (each = channel_next_subscription(session, kind, &cursor)) != NULL;
-         any = true) {
+        any = true) {
         struct channel *channel = channel_hold(each->channel);
         channel_end_subscription(each);
         pubsub_confirm(

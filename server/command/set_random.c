@@ -107,7 +107,7 @@ static void set_random_pop_several(struct call *call, struct key *key, size_t wa
     enum { BATCH = 1024 };
     size_t size = wanted < BATCH ? wanted : BATCH;
     struct bytes *argv = memory_alloc((2 + size) * sizeof(*argv));
-    char(*scratch)[NUMBER_TEXT_MAX] = memory_alloc(size * sizeof(*scratch));
+    char (*scratch)[NUMBER_TEXT_MAX] = memory_alloc(size * sizeof(*scratch));
     argv[0] = BYTES("SREM");
     argv[1] = call->argv[1];
     struct set set = set_key_begin_change(call, key);

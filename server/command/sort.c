@@ -377,12 +377,10 @@ static const struct command_arg limit_args[] = { ARG("offset", ARG_INTEGER),
 static const struct command_arg orders[] = { TOKEN("asc", "ASC"), TOKEN("desc", "DESC"), { 0 } };
 
 #define PATTERN_KEYS                                                                               \
-    {                                                                                              \
-        KEY_BEGIN_UNKNOWN, KEY_RO | KEY_ACCESS, 0, NULL, KEY_FIND_UNKNOWN, 0, 0, 0, 0, 0,          \
-            "For the optional BY/GET keyword. It is marked 'unknown' because the key names "       \
-            "derive "                                                                              \
-            "from the content of the key we sort"                                                  \
-    }
+    { KEY_BEGIN_UNKNOWN, KEY_RO | KEY_ACCESS, 0, NULL, KEY_FIND_UNKNOWN, 0, 0, 0, 0, 0,            \
+        "For the optional BY/GET keyword. It is marked 'unknown' because the key names "           \
+        "derive "                                                                                  \
+        "from the content of the key we sort" }
 #define SORT_ARGS                                                                                  \
     KEY_ARG, { "pattern", ARG_PATTERN, ARG_OPTIONAL, "BY", 1, NULL, NULL },                        \
         { "offset_count", ARG_BLOCK, ARG_OPTIONAL, "LIMIT", 0, NULL, limit_args },                 \

@@ -401,7 +401,7 @@ static void stream_read_block(struct call *call, const struct read_args *args)
     size_t count = (size_t)args->key_count;
     int *positions = memory_alloc(count * sizeof(*positions));
     struct bytes *argv = memory_alloc((size_t)call->argc * sizeof(*argv));
-    char(*texts)[STREAM_ID_TEXT_MAX] = memory_alloc(count * sizeof(*texts));
+    char (*texts)[STREAM_ID_TEXT_MAX] = memory_alloc(count * sizeof(*texts));
     memcpy(argv, call->argv, (size_t)call->argc * sizeof(*argv));
     for (int i = 0; i < args->key_count; i++) {
         int at = args->first_key + args->key_count + i;

@@ -384,11 +384,9 @@ static const struct command_arg condition_args[] = { TOKEN("nx", "NX"), TOKEN("x
 
 /* INCR, DECR and the like. */
 #define NUMBER_ROW(name, function, arity, version, text, arguments)                                \
-    {                                                                                              \
-        name, function, arity, WRITE, KEYS(ONE_KEY(KEY_RW | KEY_ACCESS | KEY_UPDATE)),             \
-            .group = "string", .since = version, .complexity = "O(1)", .summary = text,            \
-            .args = arguments                                                                      \
-    }
+    { name, function, arity, WRITE, KEYS(ONE_KEY(KEY_RW | KEY_ACCESS | KEY_UPDATE)),               \
+        .group = "string", .since = version, .complexity = "O(1)", .summary = text,                \
+        .args = arguments }
 
 /* SET reads the key only with GET, or to compare it. */
 static unsigned string_set_key_flags(const struct bytes *argv, int argc)

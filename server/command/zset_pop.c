@@ -169,20 +169,15 @@ enum { POP_ACCESS = KEY_RW | KEY_ACCESS | KEY_DELETE };
 static const struct command_arg where_args[] = { TOKEN("min", "MIN"), TOKEN("max", "MAX"), { 0 } };
 
 #define BLOCKING_POP_ROW(name, function, text)                                                     \
-    {                                                                                              \
-        name, function, -3, CMD_WRITE | CMD_BLOCKING | CMD_FAST, KEYS(KEYS_AT(1, POP_ACCESS, -2)), \
-            .group = "sorted-set", .since = "5.0.0",                                               \
-            .complexity = "O(K+log(N)) for K given keys and N members", .summary = text,           \
-            .history = HISTORY({ "6.0.0", "`timeout` may be fractional" }),                        \
-            .args = ARGS(ARG_MANY("key", ARG_KEY), ARG("timeout", ARG_DOUBLE))                     \
-    }
+    { name, function, -3, CMD_WRITE | CMD_BLOCKING | CMD_FAST, KEYS(KEYS_AT(1, POP_ACCESS, -2)),   \
+        .group = "sorted-set", .since = "5.0.0",                                                   \
+        .complexity = "O(K+log(N)) for K given keys and N members", .summary = text,               \
+        .history = HISTORY({ "6.0.0", "`timeout` may be fractional" }),                            \
+        .args = ARGS(ARG_MANY("key", ARG_KEY), ARG("timeout", ARG_DOUBLE)) }
 #define POP_ROW(name, function, text)                                                              \
-    {                                                                                              \
-        name, function, -2, CMD_WRITE | CMD_FAST, KEYS(ONE_KEY(POP_ACCESS)),                       \
-            .group = "sorted-set", .since = "5.0.0",                                               \
-            .complexity = "O(M*log(N)) for M removed members of N", .summary = text,               \
-            .args = ARGS(KEY_ARG, OPTION("count", ARG_INTEGER, NULL, NULL))                        \
-    }
+    { name, function, -2, CMD_WRITE | CMD_FAST, KEYS(ONE_KEY(POP_ACCESS)), .group = "sorted-set",  \
+        .since = "5.0.0", .complexity = "O(M*log(N)) for M removed members of N", .summary = text, \
+        .args = ARGS(KEY_ARG, OPTION("count", ARG_INTEGER, NULL, NULL)) }
 
 const struct command zset_pop_commands[] = {
     { "bzmpop", zset_bzmpop, -5, CMD_WRITE | CMD_BLOCKING | CMD_MOVABLE_KEYS,

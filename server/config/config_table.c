@@ -78,11 +78,10 @@ static bool config_check_hostname(const char *text, struct error *error)
 {
     if (strlen(text) > HOSTNAME_MAX)
         return error_set(error, "Hostnames must be less than 256 characters");
-    for (const char *c = text; *c; c++) {
+    for (const char *c = text; *c; c++)
         if (!isalnum((unsigned char)*c) && *c != '-' && *c != '.')
             return error_set(
                 error, "Hostnames may only contain alphanumeric characters, hyphens or dots");
-    }
     return true;
 }
 
@@ -209,11 +208,10 @@ static bool config_apply_shutdown(const struct directive *row, struct error *err
     bool said[SHUTDOWN_WORDS] = { false };
     char flags[64] = "";
     config_parse_shutdown(text, said);
-    for (int i = 1; i < SHUTDOWN_WORDS; i++) {
+    for (int i = 1; i < SHUTDOWN_WORDS; i++)
         if (said[i])
             snprintf(flags + strlen(flags), sizeof(flags) - strlen(flags), "%s%s",
                 flags[0] ? " " : "", shutdown_words[i]);
-    }
     config_set_text(row->id, flags[0] ? flags : shutdown_words[0]);
     free(text);
     return true;
@@ -306,33 +304,21 @@ static const struct config_choice log_timestamps[] = { { "legacy", 0 }, { "iso86
 
 /* NUMBER(name, alias, ID, flags, min, max, default), and likewise for the other types. */
 #define NUMBER(name, alias, id, flags, min, max, initial)                                          \
-    {                                                                                              \
-        name, alias, &config_type_number, CONFIG_##id, flags, min, max, initial, NULL, NULL, NULL, \
-            NULL                                                                                   \
-    }
+    { name, alias, &config_type_number, CONFIG_##id, flags, min, max, initial, NULL, NULL, NULL,   \
+        NULL }
 #define SIZE(name, alias, id, flags, min, max, initial)                                            \
-    {                                                                                              \
-        name, alias, &config_type_size, CONFIG_##id, flags, min, max, initial, NULL, NULL, NULL,   \
-            NULL                                                                                   \
-    }
+    { name, alias, &config_type_size, CONFIG_##id, flags, min, max, initial, NULL, NULL, NULL,     \
+        NULL }
 #define BOOL(name, alias, id, flags, initial)                                                      \
-    {                                                                                              \
-        name, alias, &config_type_bool, CONFIG_##id, flags, 0, 1, initial, NULL, NULL, NULL, NULL  \
-    }
+    { name, alias, &config_type_bool, CONFIG_##id, flags, 0, 1, initial, NULL, NULL, NULL, NULL }
 #define CHOICE(name, id, flags, initial, choices, apply)                                           \
-    {                                                                                              \
-        name, NULL, &config_type_choice, CONFIG_##id, flags, 0, 0, initial, NULL, choices, NULL,   \
-            apply                                                                                  \
-    }
+    { name, NULL, &config_type_choice, CONFIG_##id, flags, 0, 0, initial, NULL, choices, NULL,     \
+        apply }
 #define TEXT(name, alias, id, flags, initial, check)                                               \
-    {                                                                                              \
-        name, alias, &config_type_text, CONFIG_##id, flags, 0, 0, initial, NULL, NULL, check, NULL \
-    }
+    { name, alias, &config_type_text, CONFIG_##id, flags, 0, 0, initial, NULL, NULL, check, NULL }
 #define WORDS(name, alias, id, flags, initial, kind, check)                                        \
-    {                                                                                              \
-        name, alias, &config_type_##kind, CONFIG_##id, (flags) | DIRECTIVE_WORDS, 0, 0, initial,   \
-            NULL, NULL, check, NULL                                                                \
-    }
+    { name, alias, &config_type_##kind, CONFIG_##id, (flags) | DIRECTIVE_WORDS, 0, 0, initial,     \
+        NULL, NULL, check, NULL }
 
 #define IMMUTABLE DIRECTIVE_IMMUTABLE
 #define HOOK DIRECTIVE_NEEDS_HOOK

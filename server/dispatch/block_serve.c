@@ -425,7 +425,7 @@ static void block_poll(struct executor *executor, struct block_waiter *waiter)
         return; /* the next try will do */
     command_keys_find(&keys, waiter->entry->command, waiter->argv, waiter->argc);
     for (int i = 0; i < keys.count && !block_must_wait(executor, waiter) && block_may_serve(waiter);
-         i++) {
+        i++) {
         int expected = BLOCK_WAITING;
         if (!atomic_compare_exchange_strong(&waiter->state, &expected, BLOCK_SERVING))
             break;

@@ -47,7 +47,7 @@ static inline void key_notify(
     struct call *call, const struct key *key, enum notify_class class, const char *event)
 {
     if (__builtin_expect(
-            atomic_load_explicit(&notify_classes, memory_order_relaxed) & (uint32_t) class, 0))
+            atomic_load_explicit(&notify_classes, memory_order_relaxed) & (uint32_t)class, 0))
         notify_send(call, key->name, class, event);
 }
 

@@ -291,7 +291,7 @@ struct aof_listing {
     struct aof_part {
         char name[AOF_NAME_MAX + 1];
         int64_t size;
-    } * parts; /* owned; those of this node */
+    } *parts; /* owned; those of this node */
     size_t count, capacity;
     char foreign[AOF_NAME_MAX + 1]; /* an increment of another node; empty: there is none */
 };

@@ -138,7 +138,7 @@ static int json_regex_survey_item(pcre2_callout_enumerate_block *block, void *ar
         size_t count = 0;
         for (size_t k = i + 1; item.data[i] == '{' && k < item.len &&
                                isdigit((uint8_t)item.data[k]) && count <= UINT16_MAX;
-             k++)
+            k++)
             count = count * 10 + (size_t)(item.data[k] - '0');
         least = MAX(least, count);
     }

@@ -195,7 +195,7 @@ static bool json_walk_condition(
     case JSON_PATH_AND:
         *holds = node->kind == JSON_PATH_AND;
         for (uint32_t i = node->child; ok && i && *holds == (node->kind == JSON_PATH_AND);
-             i = walk->nodes[i].sibling)
+            i = walk->nodes[i].sibling)
             ok = json_walk_condition(walk, i, current, holds);
         return ok;
     case JSON_PATH_NOT:

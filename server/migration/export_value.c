@@ -79,7 +79,7 @@ static void export_value_write_list(struct export_piece *piece, const struct ent
     char scratch[NUMBER_TEXT_MAX];
     piece->command = "RPUSH";
     for (bool there = list_seek(&cursor, entry_value(entry), 0); there && piece->ok;
-         there = list_next(&cursor))
+        there = list_next(&cursor))
         export_value_add(piece, (struct bytes[]){ list_get(&cursor, scratch) }, 1);
     list_cursor_end(&cursor);
 }

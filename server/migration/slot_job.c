@@ -351,7 +351,7 @@ void slot_job_append_command(
     if (slots)
         resp_write_bulk(&args, BYTES("SLOTSRANGE"));
     for (unsigned first = 0, last; slots && slot_set_next_range(slots, &first, &last);
-         first = last + 1, count += 2) {
+        first = last + 1, count += 2) {
         resp_write_bulk(&args, (struct bytes){ digits, number_format(digits, first) });
         resp_write_bulk(&args, (struct bytes){ digits, number_format(digits, last) });
     }

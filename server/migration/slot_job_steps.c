@@ -154,7 +154,7 @@ static bool slot_job_has_foreign_keys(unsigned number)
     bool is_mine = view->owner[number] == view->myself, found = false;
     current_view_release(view);
     for (unsigned database = 0; database < store_databases(store) && !is_mine && !found;
-         database++) {
+        database++) {
         struct slot *slot = store_slot(store, database, number);
         if (!slot_lock_acquire_unless_long(&slot->lock))
             return true;

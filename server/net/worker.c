@@ -167,7 +167,7 @@ static void worker_check_idle(struct worker *worker, int64_t now)
     enum { NEVER_IDLE = SESSION_PARKED | SESSION_SUBSCRIBED | SESSION_MONITOR };
     int64_t timeout = config_number(CONFIG_TIMEOUT) * 1000;
     for (struct connection *connection = worker->connections, *next; connection;
-         connection = next) {
+        connection = next) {
         next = connection->next;
         struct session *session = &connection->session;
         if (connection->stream || session->suspension) {
@@ -244,7 +244,7 @@ static void worker_measure_clients(struct worker *worker)
 {
     struct client_buffers sum = { 0 };
     for (struct connection *connection = worker->connections; connection;
-         connection = connection->next)
+        connection = connection->next)
         client_memory_measure(&connection->session, &sum);
     client_memory_end_round(worker->executor, &sum);
 }
@@ -378,7 +378,7 @@ static void worker_scan_sessions(void *arg)
     struct session_scan *scan = arg;
     struct worker *worker = &workers[scan->next++];
     for (struct connection *connection = worker->connections, *next; connection;
-         connection = next) {
+        connection = next) {
         next = connection->next; /* visit may close the connection */
         scan->visit(scan->arg, &connection->session);
     }
@@ -432,7 +432,7 @@ static struct session *worker_find_session(struct executor *executor, uint64_t i
 {
     struct worker *worker = executor->worker;
     for (struct connection *connection = worker->by_id[id % WORKER_INDEX]; connection;
-         connection = connection->next_by_id)
+        connection = connection->next_by_id)
         if (connection->session.id == id)
             return &connection->session;
     return NULL;

@@ -354,7 +354,7 @@ void channel_each(
         pthread_rwlock_rdlock(&stripe->lock);
         for (size_t bucket = 0; bucket < stripe->capacity; bucket++)
             for (struct channel *channel = stripe->buckets[bucket]; channel;
-                 channel = channel->next)
+                channel = channel->next)
                 visit(arg, channel);
         pthread_rwlock_unlock(&stripe->lock);
     }

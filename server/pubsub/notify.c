@@ -11,7 +11,7 @@ void notify_event(struct executor *executor, unsigned database, struct bytes key
     enum notify_class class, const char *event)
 {
     uint32_t classes = atomic_load_explicit(&notify_classes, memory_order_relaxed);
-    if (!(classes & (uint32_t) class) ||
+    if (!(classes & (uint32_t)class) ||
         (channel_count(CHANNEL_PLAIN) == 0 && channel_count(CHANNEL_PATTERN) == 0))
         return;
     struct buffer channel = { 0 };
@@ -31,7 +31,7 @@ void notify_event(struct executor *executor, unsigned database, struct bytes key
 
 void notify_send(struct call *call, struct bytes key, unsigned class, const char *event)
 {
-    notify_event(call->executor, call->database, key, (enum notify_class) class, event);
+    notify_event(call->executor, call->database, key, (enum notify_class)class, event);
 }
 
 static bool notify_apply_config(enum config_id id, struct error *error)

@@ -178,7 +178,7 @@ struct tracking_changes {
     struct prefix_changes {
         struct channel *channel; /* the prefix; with a reference */
         struct blob *keys;       /* held */
-    } * prefixes;                /* owned; sorted by prefix */
+    } *prefixes;                 /* owned; sorted by prefix */
     size_t prefix_count, prefix_capacity;
     const struct bytes *sorted; /* sorted keys, while prefixes are filled in */
     push_set workers;
@@ -434,7 +434,7 @@ void tracking_stop(struct session *session)
         return;
     struct subscription *each;
     for (size_t cursor = 0;
-         (each = channel_next_subscription(session, CHANNEL_PREFIX, &cursor)) != NULL;)
+        (each = channel_next_subscription(session, CHANNEL_PREFIX, &cursor)) != NULL;)
         channel_end_subscription(each);
     channel_unsubscribe(session, CHANNEL_TRACKING, no_name);
     free(session->tracking);

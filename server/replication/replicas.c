@@ -335,7 +335,7 @@ bool replicas_find(const char *ip, int port, int64_t acknowledged, struct replic
     int64_t now = clock_monotonic_ms();
     pthread_mutex_lock(&mutex);
     for (const struct replica *replica = replicas.first; replica && !found;
-         replica = replica->next) {
+        replica = replica->next) {
         if (replica->state == REPLICA_INTRODUCED ||
             (ip[0] && (strcmp(replica->ip, ip) != 0 || replica->port != port)))
             continue;
@@ -439,7 +439,7 @@ size_t replicas_count_lagging(void)
     bool has_data = data_set_count_keys() > 0 || libraries_count() > 0;
     pthread_mutex_lock(&mutex);
     int64_t needed = replicas_needed_offset_locked();
-    for (const struct replica *replica = replicas.first; replica; replica = replica->next) {
+    for (const struct replica *replica = replicas.first; replica; replica = replica->next)
         if (replica->state == REPLICA_ONLINE)
             count += gate_follower_offset(replica->follower) < needed;
         else if (replica->rdb_only || (!has_data && needed <= 0))
@@ -449,7 +449,6 @@ size_t replicas_count_lagging(void)
         else
             count += !replicas_withholds_snapshot(replica) &&
                      (replica->state == REPLICA_WAITING || replica->awaits_snapshot);
-    }
     pthread_mutex_unlock(&mutex);
     if (count > 0)
         replicas_request_acks(true);

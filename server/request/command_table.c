@@ -87,7 +87,7 @@ static bool command_has_name(const struct command_entry *entry, const char *name
 static const struct command_entry *command_find_original(const char *name, size_t len)
 {
     for (uint32_t place = command_place(name, len); command_places[place];
-         place = (place + 1) & (PLACES - 1)) {
+        place = (place + 1) & (PLACES - 1)) {
         const struct command_entry *entry = &command_entries[command_places[place] - 1];
         if (command_has_name(entry, name, len))
             return entry;

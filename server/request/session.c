@@ -19,8 +19,9 @@ static struct stripe {
     pthread_mutex_t mutex; /* guards the rest */
     struct place *places;  /* owned */
     size_t count, capacity;
-} __attribute__((aligned(64)))
-session_stripes[STRIPES] = { [0 ... STRIPES - 1] = { .mutex = PTHREAD_MUTEX_INITIALIZER } };
+} __attribute__((aligned(64))) session_stripes[STRIPES] = {
+    [0 ... STRIPES - 1] = { .mutex = PTHREAD_MUTEX_INITIALIZER }
+};
 
 uint64_t session_new_id(void)
 {

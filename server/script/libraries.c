@@ -304,7 +304,7 @@ static void libraries_update_vm(struct vm *vm, uint64_t now)
     const struct library_index *loaded = vm->libraries;
     uintptr_t address;
     for (; vm->generation < now && libraries_find_removal(vm->generation, &address);
-         vm->generation++)
+        vm->generation++)
         libraries_unload_if_removed(
             vm, name_map_find(&loaded->addresses, libraries_address_name(&address)));
     if (vm->generation == now)

@@ -79,9 +79,8 @@ void hotkeys_note(const struct call *call, uint64_t ticks, size_t reply_bytes)
 {
     if (!call->slot || call->in_script)
         return;
-    const uint64_t costs[HOTKEYS_METRICS] = {
-        [HOTKEYS_CPU] = ticks, [HOTKEYS_NET] = call_request_size(call) + reply_bytes
-    };
+    const uint64_t costs[HOTKEYS_METRICS] = { [HOTKEYS_CPU] = ticks,
+        [HOTKEYS_NET] = call_request_size(call) + reply_bytes };
     struct tracker *tracker = &hotkeys_trackers[call->executor->index];
     pthread_mutex_lock(&tracker->mutex);
     if (tracker->is_on)
@@ -105,7 +104,7 @@ static void hotkeys_switch_trackers(bool on, bool clears)
 {
     stats_set_meter(METER_HOTKEYS, on);
     for (struct tracker *tracker = hotkeys_trackers; tracker < hotkeys_trackers + EXECUTORS_MAX;
-         tracker++) {
+        tracker++) {
         pthread_mutex_lock(&tracker->mutex);
         tracker->is_on = on;
         for (int metric = 0; clears && metric < HOTKEYS_METRICS; metric++) {

@@ -131,7 +131,7 @@ static void slot_queue_await(struct slot_waiter *waiter, struct slot_lock *lock,
     if (before && (before != lock || is_script))
         slot_queue_wake_next(before);
     for (struct slot_place *place = waiter->places; lock && !before && place;
-         place = place->next_of_waiter)
+        place = place->next_of_waiter)
         if (place->is_kept && place->lock != lock) /* its batch is no longer running */
             slot_queue_wake_next(place->lock);
 }
@@ -199,7 +199,7 @@ static struct slot_lock *slot_queue_find_earlier(const struct slot_waiter *waite
     uint64_t ticket = waiter->ticket ? waiter->ticket : UINT64_MAX;
     for (size_t i = 0; i < CHAINS; i++)
         for (const struct slot_place *place = chains[i].first;
-             place && place->waiter->ticket < ticket; place = place->next)
+            place && place->waiter->ticket < ticket; place = place->next)
             if (place->lock != &slot_queue_all)
                 return place->lock;
     return NULL;

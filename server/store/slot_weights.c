@@ -56,7 +56,7 @@ bool slot_weights_draw(const struct slot_weights *weights, unsigned *slot, uint6
     uint64_t left = random_below(total);
     unsigned group = 0;
     for (; group < SLOT_WEIGHTS_GROUPS && left >= (weight = slot_weights_sum(weights, group));
-         group++)
+        group++)
         left -= weight;
     unsigned at = group * SLOT_WEIGHTS_GROUP;
     for (; at < SLOT_COUNT && left >= (weight = slot_weights_get(weights, at)); at++)

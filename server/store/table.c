@@ -55,7 +55,7 @@ table_cell *table_find(const struct table *table, uint64_t hash, struct bytes ke
         return NULL;
     uint64_t tag = table_tag(hash);
     for (struct table_bucket *bucket = table_home_bucket(table, hash); bucket;
-         bucket = table_linked_bucket(bucket->cells[TABLE_CELLS - 1])) {
+        bucket = table_linked_bucket(bucket->cells[TABLE_CELLS - 1])) {
         for (int i = 0; i < TABLE_CELLS; i++) {
             uint64_t cell = bucket->cells[i];
             if (!cell || (cell ^ tag) >> TAG_SHIFT || cell & LINK)
@@ -203,7 +203,7 @@ static void table_chain_trim(struct table_bucket *head)
 {
     struct table_bucket *previous = head;
     for (struct table_bucket *bucket;
-         (bucket = table_linked_bucket(previous->cells[TABLE_CELLS - 1]));) {
+        (bucket = table_linked_bucket(previous->cells[TABLE_CELLS - 1]));) {
         bool empty = true;
         for (int i = 0; i < TABLE_CELLS - 1; i++)
             empty = empty && !bucket->cells[i];
@@ -327,7 +327,7 @@ static void table_free_buckets(struct table_bucket *buckets, uint32_t count)
             table_chain_visit(&buckets[i + AHEAD], table_prefetch_cell, NULL);
         table_chain_visit(&buckets[i], table_free_entry, NULL);
         for (struct table_bucket *next = table_linked_bucket(buckets[i].cells[TABLE_CELLS - 1]);
-             next;) {
+            next;) {
             struct table_bucket *after = table_linked_bucket(next->cells[TABLE_CELLS - 1]);
             free(next);
             next = after;

@@ -46,8 +46,7 @@ __attribute__((target("popcnt")))
 #else
 #define BITMAP_HAS_POPCNT true
 #endif
-static int64_t
-bitmap_count_with_popcnt(struct bytes bytes)
+static int64_t bitmap_count_with_popcnt(struct bytes bytes)
 {
     return bitmap_count_words(bytes);
 }

@@ -77,7 +77,7 @@ struct expiry_index *expiry_index_expect(
     while (members >> index->depth > PART_MEMBERS && index->depth < DEPTH_MAX)
         index = expiry_index_grow(index);
     for (size_t node = expiry_index_part(index, hash); node > 0 && index->times[node] > expiry;
-         node /= 2)
+        node /= 2)
         index->times[node] = expiry;
     return index;
 }

@@ -190,7 +190,7 @@ static int zset_pack_compare_members(const void *a, const void *b)
 static bool zset_pack_has_duplicates(const struct listpack *pack, size_t count)
 {
     struct bytes *members = memory_alloc(count * sizeof(*members));
-    char(*digits)[NUMBER_TEXT_MAX] = memory_alloc(count * sizeof(*digits));
+    char (*digits)[NUMBER_TEXT_MAX] = memory_alloc(count * sizeof(*digits));
     const unsigned char *at = listpack_first(pack);
     for (size_t i = 0; i < count; i++, at = zset_pack_next(pack, at))
         members[i] = listpack_get(at, digits[i]);

@@ -269,8 +269,8 @@ Test(console_confirmation, evictions_are_accepted_only_on_the_nodes_that_were_na
     leave_room(other, 40000000);
     struct terminal *terminal = ask(cluster, scratch_printf("import %s", node_address(source)));
     for (int i = 0;
-         node_info_number(other, "maxmemory") - node_info_number(other, "used_memory") > 2000000;
-         i++)
+        node_info_number(other, "maxmemory") - node_info_number(other, "used_memory") > 2000000;
+        i++)
         node_expect(other, "100001", "SETRANGE {a}%d 100000 x", i);
     confirm(terminal, "stopped, because");
     cr_expect_eq(node_info_number(other, "evicted_keys"), 0);

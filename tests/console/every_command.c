@@ -74,7 +74,7 @@ static void for_each_command(void (*run)(const struct row *row, void *context), 
     cr_assert_eq(slotctl("--complete ''"), 0);
     char *names = scratch_copy(slotctl_output, strlen(slotctl_output));
     for (char *name = strtok_r(names, "\n", &next); name != NULL;
-         name = strtok_r(NULL, "\n", &next)) {
+        name = strtok_r(NULL, "\n", &next)) {
         name[strcspn(name, "\t")] = '\0';
         if (name[0] != '-' && name[0] != '@') {
             run(row_of(name), context);
@@ -113,11 +113,10 @@ enum { PLACES = sizeof places / sizeof *places };
 static const char *fill_in(const struct row *row, const char *const values[PLACES])
 {
     const char *text = row->arguments;
-    for (int i = 0; i < PLACES; i++) {
+    for (int i = 0; i < PLACES; i++)
         for (const char *at; (at = strstr(text, places[i])) != NULL;)
             text = scratch_printf(
                 "%.*s%s%s", (int)(at - text), text, values[i], at + strlen(places[i]));
-    }
     return text;
 }
 

@@ -513,14 +513,13 @@ static void interrupted_moves_are_finished(void)
         if (state != BEFORE_MIGRATING) {
             node_expect(source, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot, node_id(target));
             /* A source deletes what it still has when another node takes the slot. */
-            for (int i = 0; i < (state == TAKEN ? 20 : 10); i++) {
+            for (int i = 0; i < (state == TAKEN ? 20 : 10); i++)
                 if (state == COPIED)
                     node_expect(source, "OK", "MIGRATE 127.0.0.1 %d {a}:%d 0 5000 COPY",
                         node_port(target), i);
                 else
                     node_expect(
                         source, "OK", "MIGRATE 127.0.0.1 %d {a}:%d 0 5000", node_port(target), i);
-            }
         }
         if (state == TAKEN)
             node_expect(target, "OK", "CLUSTER SETSLOT %u NODE %s", slot, node_id(target));

@@ -294,7 +294,7 @@ static void rolling_command_meets_only_replicas(void)
         0, "%s", slotctl_output);
     cr_expect(slotctl_printed("has not been restarted"), "%s", slotctl_output);
     for (char *line = strtok(file_read(roles, NULL), "\n"); line != NULL;
-         line = strtok(NULL, "\n")) {
+        line = strtok(NULL, "\n")) {
         cr_expect_str_eq(line, "slave");
         replicas++;
     }

@@ -222,7 +222,7 @@ static void expect_maintenance_to_be_refused(void)
         cr_expect_eq(
             slotctl("-p %d --dry-run %s", port, lines[i]), 1, "%s: %s", lines[i], slotctl_output);
         for (const struct shard *shard = shards; shard < shards + SHARDS && shard->is_down;
-             shard++) {
+            shard++) {
             const char *has = scratch_printf("%d has %d ", node_port(shard->replica),
                 (int)node_integer(shard->replica, "DBSIZE"));
             cr_expect(

@@ -92,7 +92,7 @@ static bool check_reply(struct load *load, struct bytes request, struct bytes re
             wrong = wrong && starts_with(reply, own[i]) ? NULL : wrong;
     }
     for (size_t i = 0; i < sizeof(never_within) / sizeof(*never_within) && starts_with(reply, "*");
-         i++) {
+        i++) {
         const char *found = memmem(reply.data, reply.len, never_within[i], strlen(never_within[i]));
         wrong = found ? found : wrong;
     }

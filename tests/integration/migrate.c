@@ -934,7 +934,7 @@ static long find_largest_deletion(struct node *node)
     size_t len;
     const char *path = file_find(node_folder(node), ".incr.aof"), *text = file_read(path, &len);
     for (const char *at = text;
-         (at = memmem(at, len - (size_t)(at - text), "\r\n$3\r\nDEL\r\n", 11)); at++) {
+        (at = memmem(at, len - (size_t)(at - text), "\r\n$3\r\nDEL\r\n", 11)); at++) {
         const char *start = at;
         while (*start != '*')
             start--;

@@ -233,13 +233,12 @@ Test(reshard, thousands_of_slot_changes_fit_in_one_pipeline)
             &all, "CLUSTER SETSLOT %d MIGRATING %s\r\n", slot % 7 ? slot : 16383 - slot, to);
     struct raw *raw = raw_open(node_port(move.from));
     cr_assert(raw_send(raw, all.data, all.len));
-    for (int slot = 1; slot <= COUNT; slot++) {
+    for (int slot = 1; slot <= COUNT; slot++)
         if (slot % 7)
             raw_expect_next(raw, "+OK\r\n");
         else
             raw_expect_next(
                 raw, scratch_printf("-ERR I'm not the owner of hash slot %d\r\n", 16383 - slot));
-    }
     const char *line = cluster_nodes_line(move.from, move.from);
     for (int slot = 1; slot <= COUNT; slot++)
         cr_expect_eq(slot % 7 != 0, strstr(line, scratch_printf("[%d->-%s]", slot, to)) != NULL);

@@ -292,11 +292,10 @@ static bool soon_keys_are_gone(struct client *client)
 static const char *encodings(struct client *client)
 {
     const char *text = "";
-    for (int i = 0; i < TIMED; i++) {
+    for (int i = 0; i < TIMED; i++)
         if (!is_soon(i))
             text = scratch_printf("%s%s %s\n", text, timed_key(i),
                 client_text(client, "OBJECT ENCODING %s", timed_key(i)));
-    }
     return text;
 }
 

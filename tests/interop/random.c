@@ -145,9 +145,8 @@ static uint64_t number_from_environment(const char *name, uint64_t otherwise)
 
 static void compare_servers(int protocol)
 {
-    const char *programs[SIDES] = {
-        [REDIS] = "redis-server", [VALKEY] = server_is_slotd() ? node_peer_or_null("valkey") : NULL
-    };
+    const char *programs[SIDES] = { [REDIS] = "redis-server",
+        [VALKEY] = server_is_slotd() ? node_peer_or_null("valkey") : NULL };
     struct sides sides = { .count = programs[VALKEY] != NULL ? SIDES : SIDES - 1 };
     struct random_commands commands = { .state = number_from_environment(
                                             "RANDOM_SEED", (uint64_t)protocol) };

@@ -237,7 +237,7 @@ static bool normalize_has_lines(struct bytes all, struct bytes some)
         line.len = normalize_line_length(line);
         bool found = false;
         for (size_t other = 0; other < all.len && !found;
-             other += normalize_line_length(normalize_skip(all, other)))
+            other += normalize_line_length(normalize_skip(all, other)))
             found = bytes_equal((struct bytes){ all.data + other,
                                     normalize_line_length(normalize_skip(all, other)) },
                 line);

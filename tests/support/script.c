@@ -63,7 +63,7 @@ void script_load_differences(const char *path)
     cr_assert_not_null(text, "%s: no such file", path);
     known_difference_count = 0;
     for (char *line = strtok_r(text, "\n", &rest); line != NULL;
-         line = strtok_r(NULL, "\n", &rest)) {
+        line = strtok_r(NULL, "\n", &rest)) {
         char *bar = strstr(line, " | ");
         if (line[0] == '#' || line[0] == 0)
             continue;

@@ -27,7 +27,7 @@ const char *program_path(const char *name)
     }
     char *folders = scratch_printf("%s", getenv("PATH")), *rest = NULL;
     for (char *folder = strtok_r(folders, ":", &rest); folder != NULL;
-         folder = strtok_r(NULL, ":", &rest)) {
+        folder = strtok_r(NULL, ":", &rest)) {
         char *path = scratch_printf("%s/%s", folder, name);
         if (access(path, X_OK) == 0)
             return path;

@@ -500,7 +500,7 @@ int main(int argc, char **argv)
     printf("<rect width=\"%d\" height=\"%d\" rx=\"6\" fill=\"#%06x\"/>\n", width, height, ground);
     for (int row = 0; row < rows; row++)
         for (const struct version *version = versions[row]; version != NULL;
-             version = version->next)
+            version = version->next)
             write_version(version, screens);
     printf("</svg>\n");
     return ferror(stdout) != 0;

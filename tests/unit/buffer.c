@@ -67,7 +67,7 @@ Test(buffer, printf_writes_what_the_c_library_writes)
 {
 #define FORMAT "%s|%d %u %ld %lu %lld %llu %zd %zu|%s%% %5d %.1f %lx %s %d"
 #define VALUES                                                                                     \
-    "a%d", INT_MIN, UINT_MAX, LONG_MIN, ULONG_MAX, LLONG_MIN, ULLONG_MAX, (ssize_t)-1, SIZE_MAX,   \
+    "a%d", INT_MIN, UINT_MAX, LONG_MIN, ULONG_MAX, LLONG_MIN, ULLONG_MAX, (ssize_t) - 1, SIZE_MAX, \
         "", 7, 0.25, 255ul, "b", 0
     struct buffer buffer = { 0 };
     char expected[300];

@@ -172,7 +172,7 @@ Test(config, a_process_uses_the_cores_of_its_cgroups_quota)
 Test(config, each_directive_is_among_those_of_its_type)
 {
     for (const struct directive *row = config_directives; row->name; row++)
-        cr_expect_eq(row->id<CONFIG_NUMBER_COUNT, row->type->numbers> 0, "%s", row->name);
+        cr_expect_eq(row->id < CONFIG_NUMBER_COUNT, row->type->numbers > 0, "%s", row->name);
 }
 
 Test(config, files_are_read_as_redis_reads_them)
@@ -439,9 +439,13 @@ Test(config, config_set_refuses_with_the_errors_of_redis)
     static const struct {
         const char *name, *value, *reason; /* reason NULL: it is taken; "": unknown */
     } rows[] = {
-        { "timeout", "5", NULL }, { "TIMEOUT", "6", NULL }, { "slave-priority", "3", NULL },
-        { "save", "60 5 70 6", NULL }, { "save", "", NULL },
-        { "client-output-buffer-limit", "pubsub 1 2 3", NULL }, { "nosuch", "1", "" },
+        { "timeout", "5", NULL },
+        { "TIMEOUT", "6", NULL },
+        { "slave-priority", "3", NULL },
+        { "save", "60 5 70 6", NULL },
+        { "save", "", NULL },
+        { "client-output-buffer-limit", "pubsub 1 2 3", NULL },
+        { "nosuch", "1", "" },
         { "databases", "3", "can't set immutable config" },
         { "dir", "/tmp", "can't set protected config" },
         { "dbfilename", "x", "can't set protected config" },

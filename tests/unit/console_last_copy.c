@@ -473,7 +473,7 @@ Test(console_last_copy, a_replica_that_has_not_followed_its_sibling_is_outdated)
         "master_repl_offset:5000\r\nuptime_in_seconds:900\r\ndb0:keys=407,expires=0\r\n");
     fake_cluster_update(model);
     cr_expect(recovery_find(model, fake_cluster_find(model, 7001), fake_cluster_find(model, 7005))
-                  .needs_consent);
+            .needs_consent);
 }
 
 Test(console_last_copy, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file)

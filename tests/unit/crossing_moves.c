@@ -165,8 +165,7 @@ static void move_one_slot(struct sim *sim, struct mover mover)
     cr_assert(mover_set_slot(sim, &mover, mover.target, CLUSTER_SETSLOT_NODE));
     uint64_t epoch = sim_cluster(sim, mover.target)->myself->config_epoch;
     for (int ms = 0;
-         ms < 10000 && sim_node_seen_by(sim, mover.source, mover.target)->config_epoch < epoch;
-         ms++)
+        ms < 10000 && sim_node_seen_by(sim, mover.source, mover.target)->config_epoch < epoch; ms++)
         sim_run(sim, 1);
 }
 

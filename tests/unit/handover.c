@@ -100,7 +100,7 @@ static bool moves_are_over(struct sim *sim, const struct move *moves)
 static void play(struct sim *sim, struct move *moves, int64_t ms)
 {
     for (int64_t end = sim_now(sim) + ms; sim_now(sim) < end && !moves_are_over(sim, moves);
-         sim_run(sim, STEP))
+        sim_run(sim, STEP))
         for (unsigned i = 0; i < MOVES; i++)
             move_continue(sim, &moves[i]);
 }

@@ -196,7 +196,7 @@ Test(listpack, damaged_bytes_are_refused_or_can_be_walked)
             struct listpack *walked = listpack_from((struct bytes){ bad, size });
             size_t count = 0;
             for (const unsigned char *at = listpack_first(walked); at;
-                 at = listpack_next(walked, at))
+                at = listpack_next(walked, at))
                 count++;
             cr_assert_eq(count, listpack_count(walked));
             listpack_free(walked);

@@ -67,7 +67,7 @@ Test(sandbox, scripts_cannot_change_globals_or_reach_the_system)
         "local k, v = next(redis) return type(v) ~= nil and 'function'",
     };
     for (size_t i = 0; i < sizeof(ways_to_the_real_tables) / sizeof(ways_to_the_real_tables[0]);
-         i++)
+        i++)
         cr_expect_str_eq(eval(vm, ways_to_the_real_tables[i]), "$8\r\nfunction\r\n", "%s",
             ways_to_the_real_tables[i]);
     static const char *const missing[] = { "io", "debug", "package", "require", "dofile",

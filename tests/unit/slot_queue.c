@@ -20,10 +20,7 @@ static void note_wake(struct slot_waiter *waiter)
     woken[woken_count++] = waiter;
 }
 
-#define WAITER                                                                                     \
-    {                                                                                              \
-        .wake = note_wake                                                                          \
-    }
+#define WAITER { .wake = note_wake }
 
 static struct slot a, b;
 

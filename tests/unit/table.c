@@ -157,7 +157,7 @@ static size_t chain_length(void)
 {
     size_t length = 1;
     for (uint64_t last = table.buckets[table.bucket_count / 2].cells[TABLE_CELLS - 1]; last & 1;
-         last = ((struct table_bucket *)(uintptr_t)(last & ~UINT64_C(1)))->cells[TABLE_CELLS - 1])
+        last = ((struct table_bucket *)(uintptr_t)(last & ~UINT64_C(1)))->cells[TABLE_CELLS - 1])
         length++;
     return length;
 }

@@ -230,14 +230,20 @@ Test(zset, listpacks_from_other_servers_are_checked)
         const char *elements[6];
         bool valid;
     } rows[] = {
-        { { "a", "1", "b", "2" }, true }, { { "a", "1", "b", "1" }, true },
+        { { "a", "1", "b", "2" }, true },
+        { { "a", "1", "b", "1" }, true },
         { { "a", "-inf", "b", "inf" }, true },
         { { "a", "0.5", "7", "0.5" }, false }, /* out of order */
-        { { "b", "1", "a", "1" }, false }, { { "a", "2", "b", "1" }, false },
-        { { "a", "1", "b", "2", "a", "3" }, false },           /* twice */
-        { { "a", "1", "a", "1" }, false }, { { "a" }, false }, /* no score */
-        { { "a", "1", "b" }, false }, { { "a", "nan" }, false }, { { "a", "x" }, false },
-        { { "a", "" }, false }, { { NULL }, false }, /* nothing */
+        { { "b", "1", "a", "1" }, false },
+        { { "a", "2", "b", "1" }, false },
+        { { "a", "1", "b", "2", "a", "3" }, false }, /* twice */
+        { { "a", "1", "a", "1" }, false },
+        { { "a" }, false }, /* no score */
+        { { "a", "1", "b" }, false },
+        { { "a", "nan" }, false },
+        { { "a", "x" }, false },
+        { { "a", "" }, false },
+        { { NULL }, false }, /* nothing */
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct listpack *pack = listpack_create();
