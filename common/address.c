@@ -46,7 +46,7 @@ static bool address_parse_host(struct bytes text, char *host)
 
 bool address_parse(struct bytes text, struct address *address, struct error *error)
 {
-    *address = (struct address){ 0 };
+    *address = (struct address){};
     int shown = text.len < 80 ? (int)text.len : 80;
     size_t at = text.len, colon;
     bool has_bus_port = address_find_last(text, '@', &at);

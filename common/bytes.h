@@ -3,7 +3,6 @@
 #ifndef COMMON_BYTES_H
 #define COMMON_BYTES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

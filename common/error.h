@@ -3,8 +3,6 @@
 #ifndef COMMON_ERROR_H
 #define COMMON_ERROR_H
 
-#include <stdbool.h>
-
 struct error {
     char text[768];
 };

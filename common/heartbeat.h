@@ -3,7 +3,6 @@
 #ifndef COMMON_HEARTBEAT_H
 #define COMMON_HEARTBEAT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { HEARTBEAT_BYTES = sizeof "*1\r\n$4\r\nPING\r\n" - 1 }; /* no write is this short */

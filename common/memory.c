@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Thread_local _Atomic size_t memory_requested;
+thread_local _Atomic size_t memory_requested;
 
 void memory_exhausted(size_t size)
 {

@@ -26,10 +26,10 @@ size_t memory_larger_capacity(size_t capacity, size_t count, size_t size); /* fo
 /* The size of the allocation that the thread is making; 0 between allocations. The allocator adds
  * it to the thread's statistics only at the end, which can be after a long copy. Other threads may
  * read it through its address. */
-extern _Thread_local _Atomic size_t memory_requested;
+extern thread_local _Atomic size_t memory_requested;
 
 /* Reports that size bytes could not be allocated, and ends the process. For allocations made
  * elsewhere. */
-void memory_exhausted(size_t size) __attribute__((noreturn, cold));
+[[noreturn]] void memory_exhausted(size_t size) __attribute__((cold));
 
 #endif

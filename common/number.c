@@ -8,6 +8,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <math.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -307,13 +308,12 @@ bool number_parse_size(struct bytes text, int64_t *value)
         return false;
     int64_t count = 0;
     for (size_t i = 0; i < digits; i++)
-        if (__builtin_mul_overflow(count, 10, &count) ||
-            __builtin_add_overflow(count, text.data[i] - '0', &count))
+        if (ckd_mul(&count, count, 10) || ckd_add(&count, count, text.data[i] - '0'))
             return false;
     struct bytes name = { text.data + digits, text.len - digits };
     for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
         if (bytes_is(name, units[i].name))
-            return !__builtin_mul_overflow(count, units[i].factor, value);
+            return !ckd_mul(value, count, units[i].factor);
     return false;
 }
 

@@ -4,7 +4,6 @@
  * elements, which must be the same as in Redis. */
 #include "common/partial_sort.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 enum { FEW = 7, MANY = 40 };

@@ -3,7 +3,6 @@
 #define COMMON_PATH_H
 
 #include <dirent.h>
-#include <stdbool.h>
 
 /* Whether it is certain that there is no such file. After other errors, it may exist. So may the
  * target of a dangling symbolic link, on a volume that isn't mounted. */

@@ -4,7 +4,7 @@
 #include <sys/random.h>
 #include <time.h>
 
-static __thread uint64_t state[4];
+static thread_local uint64_t state[4];
 
 static uint64_t random_rotate(uint64_t x, int by)
 {

@@ -273,7 +273,7 @@ bool rdb_read_length(struct rdb_reader *reader, uint64_t *length, struct error *
 static bool rdb_read_integer_string(
     struct rdb_reader *reader, uint64_t encoding, struct bytes *value, struct error *error)
 {
-    uint8_t raw[4] = { 0 };
+    uint8_t raw[4] = {};
     size_t len = (size_t)1 << encoding;
     if (!rdb_reader_take(reader, raw, len, error))
         return false;
@@ -724,7 +724,7 @@ bool rdb_read_record(struct rdb_reader *reader, struct rdb_record *record, struc
 bool rdb_blame_key(struct bytes name, uint8_t type, uint64_t offset, struct error *error)
 {
     bool cut = name.len > SHOWN_NAME_MAX;
-    struct buffer shown = { 0 };
+    struct buffer shown = {};
     words_quote(&shown, (struct bytes){ name.data, cut ? SHOWN_NAME_MAX : name.len });
     error_prefix(error, "key %.*s%s (%s), whose value begins at byte %llu", (int)shown.len,
         shown.data, cut ? "..." : "", rdb_type_name(type), (unsigned long long)offset);

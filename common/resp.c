@@ -290,7 +290,7 @@ void resp_reader_free(struct resp_reader *reader)
     if (reader->line != NULL)
         words_free(reader->line);
     free(reader->line);
-    *reader = (struct resp_reader){ 0 };
+    *reader = (struct resp_reader){};
 }
 
 size_t resp_reader_missing(const struct resp_reader *reader, size_t len)

@@ -56,7 +56,7 @@ struct bytes slot_hash_tag(struct bytes key)
 {
     const char *open = key.len != 0 ? memchr(key.data, '{', key.len) : NULL;
     if (open == NULL)
-        return (struct bytes){ 0 };
+        return (struct bytes){};
     const char *tag = open + 1;
     const char *close = memchr(tag, '}', (size_t)(key.data + key.len - tag));
     return (struct bytes){ tag, close != NULL ? (size_t)(close - tag) : 0 };
@@ -215,7 +215,7 @@ static bool slot_set_add_item(struct bytes item, struct slot_set *set, struct er
 
 bool slot_set_parse(struct bytes text, struct slot_set *set, struct error *error)
 {
-    *set = (struct slot_set){ 0 };
+    *set = (struct slot_set){};
     size_t start = 0;
     for (size_t i = 0; i <= text.len; i++) {
         if (i < text.len && text.data[i] != ',' && text.data[i] != ' ')

@@ -39,7 +39,7 @@ static bool topology_next_part(struct bytes *text, char separator, struct bytes 
     const char *found = text->len != 0 ? memchr(text->data, separator, text->len) : NULL;
     *part = *text;
     if (found == NULL) {
-        *text = (struct bytes){ 0 };
+        *text = (struct bytes){};
     } else {
         part->len = (size_t)(found - text->data);
         *text = (struct bytes){ found + 1, text->len - part->len - 1 };
@@ -93,7 +93,7 @@ static bool topology_read_tls_port(
 static bool topology_read_address(
     struct bytes field, struct topology_node *node, struct error *error)
 {
-    struct bytes part = { 0 }, shard = BYTES("shard-id=");
+    struct bytes part = {}, shard = BYTES("shard-id=");
     topology_next_part(&field, ',', &part);
     if (!address_parse(part, &node->address, error))
         return false;
@@ -272,7 +272,7 @@ struct parser {
 static bool topology_read_line(struct parser *parser, struct bytes line, struct error *error)
 {
     struct topology *topology = parser->topology;
-    struct bytes rest = line, word = { 0 };
+    struct bytes rest = line, word = {};
     topology_next_part(&rest, ' ', &word);
     if (bytes_is(word, "vars"))
         return topology_read_vars(rest, topology, error);
@@ -282,7 +282,7 @@ static bool topology_read_line(struct parser *parser, struct bytes line, struct 
     MEMORY_RESERVE(parser->line_of, parser->line_capacity, topology->count + 1);
     parser->line_of[topology->count] = parser->line;
     struct topology_node *node = &topology->nodes[topology->count++];
-    *node = (struct topology_node){ 0 };
+    *node = (struct topology_node){};
     if (!topology_read_node(line, node, error))
         return false;
     if ((node->flags & NODE_MYSELF) != 0 && parser->has_myself)
@@ -335,7 +335,7 @@ static bool topology_read_lines(struct parser *parser, struct bytes text, struct
 
 bool topology_parse(struct bytes text, struct topology *topology, struct error *error)
 {
-    *topology = (struct topology){ 0 };
+    *topology = (struct topology){};
     struct parser parser = { .topology = topology };
     bool ok = topology_read_lines(&parser, text, error);
     free(parser.line_of);
@@ -350,7 +350,7 @@ void topology_free(struct topology *topology)
     for (size_t i = 0; i < topology->count; i++)
         free(topology->nodes[i].moves);
     free(topology->nodes);
-    *topology = (struct topology){ 0 };
+    *topology = (struct topology){};
 }
 
 void topology_write_flags(struct buffer *out, unsigned flags)

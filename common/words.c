@@ -122,7 +122,7 @@ void words_free(struct words *words)
 {
     free(words->items);
     free(words->text);
-    *words = (struct words){ 0 };
+    *words = (struct words){};
 }
 
 /* A # at the start must be quoted, too: in a file it would begin a comment. */

@@ -28,7 +28,7 @@ static const struct tui_commands main_commands = { cli_complete, cli_redis_word,
 
 static int main_complete(int argc, char **argv)
 {
-    struct buffer offered = { 0 };
+    struct buffer offered = {};
     cli_complete(argc, argv, &offered);
     fwrite(offered.data, 1, offered.len, stdout);
     buffer_free(&offered);

@@ -110,7 +110,7 @@ static bool cluster_hooks_empty_slot(unsigned number, struct buffer *request)
 
 static void cluster_hooks_delete_keys(const struct slot_set *slots, struct slot_set *busy)
 {
-    struct buffer request = { 0 };
+    struct buffer request = {};
     slot_job_stop_all(slots, "Data was flushed");
     for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
         for (unsigned number = first; number <= last; number++) {

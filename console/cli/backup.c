@@ -136,8 +136,8 @@ static void backup_add_shard(struct backup *backup, const struct model *model, i
 /* Slots that are moving or disputed, or whose owner doesn't answer. False: the error says which. */
 static bool backup_look_at_slots(struct backup *backup, const struct model *model)
 {
-    struct slot_set moving = { 0 }, disputed = { 0 }, lost = { 0 };
-    backup->missing = (struct slot_set){ 0 };
+    struct slot_set moving = {}, disputed = {}, lost = {};
+    backup->missing = (struct slot_set){};
     if (!guard_check_one_cluster(model, &backup->error))
         return false;
     for (unsigned i = 0; i < SLOT_COUNT; i++) {
@@ -294,7 +294,7 @@ static json_t *backup_node_to_json(const struct node_id *id, const struct addres
 /* What is known before it is copied. */
 static json_t *backup_shard_to_json(const struct backup_shard *shard)
 {
-    struct buffer slots = { 0 };
+    struct buffer slots = {};
     format_ranges(&shard->slots, 0, &slots);
     json_t *json = json_pack("{s:s,s:s,s:s%,s:o,s:o,s:b,s:s}", "shard", shard->letter, "file",
         shard->file, "slots", slots.data, slots.len, "primary",
@@ -459,7 +459,7 @@ static bool backup_read_back(struct backup_shard *shard)
 {
     struct backup *backup = shard->backup;
     char path[PATH_MAX + sizeof shard->file];
-    struct rdb_record record = { 0 };
+    struct rdb_record record = {};
     struct cli_rdb file;
     snprintf(path, sizeof path, "%s/%s", backup->folder.path, shard->file);
     bool ok = cli_rdb_open(&file, path, true, &backup->error);
@@ -808,7 +808,7 @@ static const struct cli_field backup_fields[] = {
         "shard (its letter), file, slots, primary and source (id and address), from_replica, "
         "server (its version)" },
     { "missing_slots", "number of slots that have no owner, and so aren't in the backup" },
-    { 0 },
+    {},
 };
 
 const struct cli_command backup_command = {

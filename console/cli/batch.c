@@ -140,7 +140,7 @@ static bool batch_is_comment(struct bytes line)
 /* Returns whether the next line should run. */
 static bool batch_run_line(struct batch *batch, struct bytes line)
 {
-    struct words words = { 0 };
+    struct words words = {};
     int code;
     batch->line++;
     if (batch_is_comment(line))
@@ -297,7 +297,7 @@ static const struct cli_field batch_fields[] = {
     { "failed", "number of commands that failed" },
     { "results",
         "for each command: line, exit_code, error, and the members of its own JSON output" },
-    { 0 },
+    {},
 };
 
 const struct cli_command batch_command = {

@@ -11,7 +11,7 @@ enum { CALL_AT };
 /* A one-line reply is printed after the node's name, a longer one below it. */
 static void call_print(const struct cli *cli, const struct cli_node *node, int width)
 {
-    struct buffer text = { 0 }, out = { 0 };
+    struct buffer text = {}, out = {};
     if (node->error[0] != '\0')
         buffer_printf(&text, "%s%s%s\n", cli->color ? "\033[31m" : "", node->error,
             cli->color ? "\033[0m" : "");
@@ -96,7 +96,7 @@ static int call_run(struct cli *cli, const struct cli_arguments *arguments)
 
 static const struct cli_field call_fields[] = {
     { "nodes", "id, address, and either reply (as for exec) or error" },
-    { 0 },
+    {},
 };
 
 const struct cli_command call_command = {

@@ -117,7 +117,7 @@ static const struct cli_field check_fields[] = {
     { "findings", "most serious first: kind, severity, text, node, slots, cause (the kind of "
                   "another finding, or null), repair (what to do, or null)" },
     { "interrupted", "a summary of what slotctl resume would list, or null" },
-    { 0 },
+    {},
 };
 
 const struct cli_command check_command = {

@@ -85,7 +85,7 @@ const struct cli_field cli_common_fields[] = {
     { "exit_code", "see the list of exit codes" },
     { "error", "the error message; present only after an error" },
     { "actions", "for a command without a plan: what it does, or would do without --dry-run" },
-    { 0 },
+    {},
 };
 
 /* Takes ownership of the document. */

@@ -114,7 +114,7 @@ static bool changes_read(const redisReply *reply, const char *subcommand, bool *
 static bool changes_find(
     struct cli *cli, struct cli_nodes *nodes, const struct bytes *argv, size_t argc, bool *more)
 {
-    struct buffer subcommand = { 0 };
+    struct buffer subcommand = {};
     bool answered = false, keyed = false;
     buffer_printf(&subcommand, "%s|%.40s", argv[0].data, argc > 1 ? argv[1].data : "");
     buffer_terminate(&subcommand);

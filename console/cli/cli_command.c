@@ -160,7 +160,7 @@ void cli_print_line(struct cli *cli, json_t *object)
 
 void cli_announce(struct cli *cli, const char *format, ...)
 {
-    struct buffer line = { 0 };
+    struct buffer line = {};
     json_t *actions = json_object_get(cli->document, "actions");
     va_list args;
     va_start(args, format);

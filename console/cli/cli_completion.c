@@ -86,7 +86,7 @@ static void cli_completion_add_options(struct buffer *out, const struct cli_opti
 
 void cli_complete(int argc, char **argv, struct buffer *out)
 {
-    struct completion completion = { 0 };
+    struct completion completion = {};
     cli_completion_read(&completion, argc > 0 ? argc - 1 : 0, argv);
     const struct cli_command *command = completion.command;
     if (completion.unfinished != NULL) {
@@ -111,7 +111,7 @@ void cli_complete(int argc, char **argv, struct buffer *out)
 
 int cli_redis_word(int argc, char **argv)
 {
-    struct completion completion = { 0 };
+    struct completion completion = {};
     cli_completion_read(&completion, argc, argv);
     if (completion.command == NULL || !completion.command->verbatim ||
         completion.unfinished != NULL)

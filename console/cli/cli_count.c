@@ -79,7 +79,7 @@ bool cli_count_keys_elsewhere(struct cli *cli)
 void cli_count_keys_at_risk(struct cli *cli)
 {
     const struct model *model = cli->model;
-    struct slot_set all = { { 0 } };
+    struct slot_set all = {};
     bool any_deletes = false;
     for (size_t i = 0; i < model->node_count; i++)
         any_deletes |=
@@ -140,7 +140,7 @@ void cli_count_keys_of_successors(struct cli *cli, int node)
 
 static bool cli_count_read_loads(struct cli *cli)
 {
-    struct slot_set all = { { 0 } };
+    struct slot_set all = {};
     bool done = false;
     slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     return cli_count_finish(

@@ -20,7 +20,7 @@ bool cli_databases_init(struct cli_databases *databases, struct cli *cli, const 
 void cli_databases_free(struct cli_databases *databases)
 {
     free(databases->items);
-    *databases = (struct cli_databases){ 0 };
+    *databases = (struct cli_databases){};
 }
 
 /* Whether no node refuses to select it. A Valkey replica without the database would put its keys
@@ -30,7 +30,7 @@ static bool cli_databases_are_there(
 {
     char text[NUMBER_TEXT_MAX];
     struct bytes select[] = { BYTES("SELECT"), { text, number_format_unsigned(text, number) } };
-    struct cli_nodes nodes = { 0 };
+    struct cli_nodes nodes = {};
     bool there = number <= DATABASE_MAX && cli_nodes_choose(cli, "", NULL, &nodes) == CLI_DONE;
     cli_nodes_ask(cli, &nodes, select, 2);
     for (size_t i = 0; i < nodes.count; i++) {
@@ -77,7 +77,7 @@ int64_t cli_databases_sum(const struct cli_databases *databases, bool copied)
 
 int cli_databases_check(const struct cli_databases *databases, struct cli *cli)
 {
-    struct buffer list = { 0 };
+    struct buffer list = {};
     size_t missing = 0;
     for (size_t i = 0; i < databases->count; i++) {
         const struct cli_database *database = &databases->items[i];

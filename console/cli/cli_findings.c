@@ -23,7 +23,7 @@ enum {
 
 static void cli_findings_count_keys(struct cli *cli)
 {
-    struct slot_set all = { { 0 } };
+    struct slot_set all = {};
     slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     cli_count_keys(cli, &all, false);
     cli_count_keys_elsewhere(cli);

@@ -52,7 +52,7 @@ bool cli_functions_add(struct cli_functions *functions, struct bytes code)
             return bytes_equal(kept, code);
     }
     MEMORY_RESERVE(functions->codes, functions->capacity, functions->count + 1);
-    functions->codes[functions->count] = (struct buffer){ 0 };
+    functions->codes[functions->count] = (struct buffer){};
     buffer_append(&functions->codes[functions->count++], code.data, code.len);
     return true;
 }
@@ -62,7 +62,7 @@ void cli_functions_free(struct cli_functions *functions)
     for (size_t i = 0; i < functions->count; i++)
         buffer_free(&functions->codes[i]);
     free(functions->codes);
-    *functions = (struct cli_functions){ 0 };
+    *functions = (struct cli_functions){};
 }
 
 /* Finds a primary with other code under the name of this library; NULL: there is none. Sets
@@ -94,7 +94,7 @@ static const struct cli_node *cli_functions_find_other_version(
 bool cli_functions_check_versions(
     struct cli *cli, const struct cli_functions *functions, struct error *error)
 {
-    struct cli_nodes nodes = { 0 };
+    struct cli_nodes nodes = {};
     bool ok = functions->count == 0 || cli_nodes_choose_primaries(cli, &nodes) == CLI_DONE ||
               error_set(error, "%s", cli->error);
     for (size_t i = 0; ok && i < functions->count; i++) {
@@ -120,8 +120,8 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
     struct cli_keys *keys, struct error *refusal)
 {
     struct bytes argv[4] = { BYTES("FUNCTION"), BYTES("LOAD"), BYTES("REPLACE") };
-    struct cli_nodes nodes = { 0 };
-    struct cli_key_list refused = { 0 }, differing = { 0 };
+    struct cli_nodes nodes = {};
+    struct cli_key_list refused = {}, differing = {};
     size_t count = functions->count, argc = replace ? 3 : 2, known = 0, loaded = 0;
     if (count > 0 && cli_nodes_choose_primaries(cli, &nodes) != CLI_DONE)
         snprintf(keys->failure, sizeof keys->failure, "%.399s", cli->error);
@@ -175,7 +175,7 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
 bool cli_functions_delete(struct cli *cli, struct bytes name, struct cli_keys *keys)
 {
     struct bytes argv[] = { BYTES("FUNCTION"), BYTES("DELETE"), name };
-    struct cli_nodes nodes = { 0 };
+    struct cli_nodes nodes = {};
     if (cli_nodes_choose_primaries(cli, &nodes) == CLI_DONE)
         cli_nodes_ask(cli, &nodes, argv, 3);
     else

@@ -18,7 +18,7 @@ static const struct cli_option help_environment[] = {
     { .name = "SLOTCTL_AUTH", .help = "the password" },
     { .name = "SLOTCTL_MOVE_METHOD", .help = "the default of --move-method" },
     { .name = "NO_COLOR", .help = "if not empty, has the same effect as --no-color" },
-    { 0 },
+    {},
 };
 
 static const char *const help_exit_codes[] = {
@@ -151,7 +151,7 @@ static int cli_help_print(struct buffer *text)
 
 int cli_help(const char *name, bool json)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     const struct cli_command *command = name != NULL ? cli_command_named(name) : NULL;
     if (command != NULL && json)
         cli_help_write_json(&text, command);
@@ -290,7 +290,7 @@ static void cli_man_write_files(struct buffer *out)
 
 int cli_print_man(void)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     cli_man_write_title(&out);
     buffer_append_text(&out, ".SH NAME\n"
                              "slotctl \\- monitor and manage a Redis Cluster\n"

@@ -3,7 +3,6 @@
 #define CONSOLE_CLI_CLI_JSON_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* Prints the value to standard output: as one line, or indented. Control characters in its strings
  * are escaped, even those that JSON allows, because they may reach a terminal. */

@@ -49,7 +49,7 @@ struct cli_keys_request {
 
 void cli_key_list_add(struct cli_key_list *list, unsigned database, struct bytes name)
 {
-    struct buffer shown = { 0 };
+    struct buffer shown = {};
     struct format where;
     size_t len = strlen(list->names);
     bool cut = name.len > SHOWN_NAME_MAX;
@@ -68,7 +68,7 @@ void cli_key_list_add(struct cli_key_list *list, unsigned database, struct bytes
 void cli_keys_report_refused(struct cli *cli, struct cli_key_list *list, unsigned database,
     struct bytes name, const char *why)
 {
-    struct buffer shown = { 0 };
+    struct buffer shown = {};
     struct format count;
     struct format where;
     cli_key_list_add(list, database, name);
@@ -202,7 +202,7 @@ int cli_keys_fail_refused(struct cli *cli, const struct cli_keys *keys)
 static void cli_keys_report_skipped(const struct cli_keys_request *request)
 {
     struct cli_keys *keys = request->keys;
-    struct buffer name = { 0 };
+    struct buffer name = {};
     struct format text;
     if (++keys->skipped > LISTED_MAX)
         return;
@@ -334,7 +334,7 @@ static bool cli_keys_on_redirect(void *context, const struct address *next, stru
     const struct cli_keys_request *request = context;
     struct cli_keys *keys = request->keys;
     struct bytes name = buffer_bytes(&request->name);
-    struct cli_key_list key = { 0 };
+    struct cli_key_list key = {};
     slot_set_add(&keys->rerouted, slot_of_key(name));
     if (request->payload.len == 0 ||
         !cli_room_is_watched(keys->room, model_find_address(keys->cli->model, next)))
@@ -439,7 +439,7 @@ static bool cli_keys_find_room(
     int64_t need = cli_room_need(name, payload);
     if (cli_room_take(keys->room, &owner, need))
         return true;
-    struct cli_key_list key = { 0 };
+    struct cli_key_list key = {};
     cli_key_list_add(&key, database, name);
     if (cli_keys_finish(keys) && !cli_room_ask(keys->room, &owner, key.names, need, &why))
         cli_keys_keep_failure(keys, why.text);
@@ -460,7 +460,7 @@ bool cli_keys_write(struct cli_keys *keys, unsigned database, struct bytes name,
     request->skip_reason = keys->skip_reason;
     request->payload = *payload;
     request->times = *times;
-    *payload = (struct buffer){ 0 };
+    *payload = (struct buffer){};
     return cli_keys_send(keys, request);
 }
 
@@ -622,7 +622,7 @@ static bool cli_keys_find_failovers(
     struct cli_keys *keys, const struct cli_keys_owners *owners, struct slot_set *slots)
 {
     const struct model *model = cli_model(keys->cli);
-    *slots = (struct slot_set){ { 0 } };
+    *slots = (struct slot_set){};
     if (model == NULL) {
         cli_keys_keep_failure(keys, keys->cli->error);
         return false;
@@ -654,7 +654,7 @@ static bool cli_keys_find_failovers(
         }
     }
     keys->may_have_old_values |= has_moves && had_failover && keys->replace;
-    keys->rerouted = (struct slot_set){ 0 };
+    keys->rerouted = (struct slot_set){};
     bool is_uncertain =
         has_returns ||
         (has_moves && (had_failover || !cli_keys_has_same_primaries(model, owners->primaries)));

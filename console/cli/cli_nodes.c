@@ -25,7 +25,7 @@ static void cli_nodes_add(struct cli_nodes *nodes, const struct model *model, in
 int cli_nodes_choose(
     struct cli *cli, const char *option, const char *which, struct cli_nodes *nodes)
 {
-    *nodes = (struct cli_nodes){ 0 };
+    *nodes = (struct cli_nodes){};
     const struct model *model = cli_model(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
@@ -77,7 +77,7 @@ void cli_nodes_free(struct cli_nodes *nodes)
     for (size_t i = 0; i < nodes->count; i++)
         cli_nodes_forget_answer(&nodes->items[i]);
     free(nodes->items);
-    *nodes = (struct cli_nodes){ 0 };
+    *nodes = (struct cli_nodes){};
 }
 
 static void cli_nodes_on_answer(void *context, struct client_answer *answer)

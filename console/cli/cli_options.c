@@ -269,12 +269,12 @@ const struct cli_option cli_global_options[] = {
         .setting = "no-mouse" },
     { "--version", NULL, "print the version", .take = cli_options_version },
     { "--help", NULL, "print this help, or the help for a command", .take = cli_options_help },
-    { 0 },
+    {},
 };
 
 bool cli_options_init(struct cli_options *options, struct error *error)
 {
-    *options = (struct cli_options){ 0 };
+    *options = (struct cli_options){};
     const char *password = getenv("SLOTCTL_AUTH"), *no_color = getenv("NO_COLOR");
     const char *method = getenv("SLOTCTL_MOVE_METHOD");
     options->no_color = no_color != NULL && no_color[0] != '\0';
@@ -288,7 +288,7 @@ void cli_options_prefer_environment(struct cli_options *options)
 {
     const char *nodes = getenv("SLOTCTL_NODES");
     if (nodes != NULL && nodes[0] != '\0')
-        options->seeds = (struct seeds){ 0 };
+        options->seeds = (struct seeds){};
     if (options->client.password[0] != '\0')
         options->password_file[0] = options->password_command[0] = '\0';
 }
@@ -398,7 +398,7 @@ void cli_options_remember(struct cli_options *options, const char *word, const c
     static const char too_long[] = " YOUR-OPTIONS";
     char *again = options->client.again;
     size_t before = strlen(again);
-    struct buffer text = { 0 };
+    struct buffer text = {};
     buffer_append_char(&text, ' ');
     shell_words_quote(&text, bytes_of(word));
     if (value != NULL) {
@@ -420,7 +420,7 @@ void cli_options_remember(struct cli_options *options, const char *word, const c
 static void cli_options_note_given(
     struct cli_options *options, const struct cli_option *option, const char *value)
 {
-    struct cli_options alone = { 0 };
+    struct cli_options alone = {};
     struct error error;
     option->take(&alone, value, &error);
     options->given.nodes |= alone.seeds.count > 0;

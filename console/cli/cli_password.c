@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-_Static_assert(CLIENT_TEXT_MAX == 512, "an error names the limit");
+static_assert(CLIENT_TEXT_MAX == 512, "an error names the limit");
 
 /* Returns what is wrong with the first line; NULL: nothing. */
 static const char *cli_password_take_line(FILE *from, char *password, size_t size)
@@ -47,7 +47,7 @@ bool cli_password_read(const char *path, char *password, size_t size, struct err
 bool cli_password_run(const char *command, char *password, size_t size, struct error *error)
 {
     /* The command may prompt on a terminal. Any other input is for slotctl, such as a batch. */
-    struct buffer script = { 0 };
+    struct buffer script = {};
     buffer_printf(&script, "%s%s", isatty(STDIN_FILENO) ? "" : "exec </dev/null; ", command);
     buffer_terminate(&script);
     FILE *output = popen(script.data, "re");

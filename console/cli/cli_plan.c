@@ -45,7 +45,7 @@ const struct cli_field cli_plan_fields[] = {
     { "resume", "the command that continues after a failure; otherwise null" },
     { "events", "the events: at (seconds since the start), kind (step or phase), text" },
     { "earlier", "if several plans were run: all but the last, with the same members" },
-    { 0 },
+    {},
 };
 
 struct plan_run {
@@ -400,7 +400,7 @@ static bool cli_plan_count(struct cli *cli, struct plan *plan)
 
 int cli_plan_run(struct cli *cli, struct plan *plan)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     struct slot_set moved, named = plan_named_slots(plan);
     struct baseline *baseline = baseline_take(cli->model, &named);
     int code = CLI_DONE;
@@ -465,7 +465,7 @@ static void cli_plan_on_signal_between(evutil_socket_t number, short what, void 
     const struct cli *cli = context;
     if (cli->operating)
         return;
-    struct buffer resume = { 0 };
+    struct buffer resume = {};
     operation_file_write_resume(cli->file, &resume);
     fprintf(stderr, "\nslotctl: interrupted; to continue: %s %.*s\n",
         client_command(cli->client, &cli->options.seed).text, (int)resume.len, resume.data);

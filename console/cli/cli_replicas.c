@@ -42,7 +42,7 @@ bool cli_replicas_ask_position(
     struct cli *cli, const struct address *node, struct cli_position *position)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("replication") }, info;
-    struct model_figures figures = { 0 };
+    struct model_figures figures = {};
     struct error error;
     redisReply *reply =
         client_node_query(cli_connection(cli, node), argv, 2, cli_request_ms(cli), &error);

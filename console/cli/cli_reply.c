@@ -81,7 +81,7 @@ static json_t *cli_reply_text_to_json(const char *data, size_t len)
     json_t *text = json_stringn(data, len);
     if (text != NULL)
         return text;
-    struct buffer hex = { 0 };
+    struct buffer hex = {};
     for (size_t i = 0; i < len; i++)
         buffer_printf(&hex, "%02x", (unsigned char)data[i]);
     json_t *object = json_pack("{s:s#}", "hex", hex.data, (int)hex.len);
@@ -122,7 +122,7 @@ void cli_reply_write(struct buffer *out, const redisReply *reply)
 
 void cli_print_reply(const struct cli *cli, const redisReply *reply)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     cli_reply_write(&out, reply);
     cli_print_buffer(cli, &out);
     buffer_free(&out);

@@ -107,7 +107,7 @@ static bool cli_route_check_server(struct cli *cli, const struct address *addres
     const struct topology *members, int64_t limit_ms, struct error *error)
 {
     struct client_node *node = client_node_new(cli->client, address);
-    struct topology view = { 0 };
+    struct topology view = {};
     char text[ADDRESS_TEXT_MAX];
     bool refused, read = cli_route_read_view(node, limit_ms, &view, &refused, error);
     bool is_member = read && cli_route_is_view_of_member(&view, members);
@@ -149,7 +149,7 @@ static bool cli_route_follow(struct cli *cli, struct client_node *node,
     next.port = redirect->port;
     if (redirect->host[0] != '\0')
         snprintf(next.ip, sizeof next.ip, "%.*s", ADDRESS_IP_MAX - 1, redirect->host);
-    struct topology members = { 0 };
+    struct topology members = {};
     bool found = cli_route_is_connected(cli, &next);
     if (!found && cli_route_ask_member(node, redirect, limit_ms, &members, &own, error)) {
         bool is_whole = strlen(redirect->host) < sizeof next.ip;

@@ -164,7 +164,7 @@ static void config_hide(json_t *values)
 static int config_show(
     struct cli *cli, struct cli_nodes *nodes, const char *pattern, bool only_differences)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     const char *name;
     void *next;
     json_t *values, *directives = config_ask(cli, nodes, pattern);
@@ -245,7 +245,7 @@ static bool config_has_ended(void *context)
 static void config_announce(
     struct cli *cli, const struct cli_nodes *nodes, const struct config_request *request)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     json_t *from = json_deep_copy(request->from), *to = json_deep_copy(request->to);
     buffer_append_text(&out, "now: ");
     config_write_values(&out, nodes, request->directive, from);
@@ -280,7 +280,7 @@ static void config_add_before(json_t *about, const struct config_request *reques
 /* `slotctl resume` changes all nodes, or undoes the change. Passwords aren't kept for that. */
 static json_t *config_about(const struct config_request *request, bool accepts_loss)
 {
-    struct buffer at = { 0 }, line = { 0 }, back = { 0 };
+    struct buffer at = {}, line = {}, back = {};
     char summary[120];
     json_t *ids = json_array(), *lines = json_array(), *backs = json_array();
     const char *id, *value = "";
@@ -551,7 +551,7 @@ static int config_run(struct cli *cli, const struct cli_arguments *arguments)
 static const struct cli_field config_fields[] = {
     { "directives", "{directive: {ID of a node: value}}; with set and undo {directive: {from: "
                     "{ID of a node: value}, to: ...}}" },
-    { 0 },
+    {},
 };
 
 const struct cli_command config_command = {

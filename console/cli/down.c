@@ -123,7 +123,7 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
 
 static const struct cli_field down_fields[] = {
     { "stopped", "number of nodes that were running" },
-    { 0 },
+    {},
 };
 
 const struct cli_command down_command = {

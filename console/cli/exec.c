@@ -83,7 +83,7 @@ static const struct cli_field exec_fields[] = {
     { "node", "the address of the node that replied" },
     { "reply", "a string, a number, an array or null; an error in an array is {\"error\": text}; "
                "binary data is {\"hex\": digits}" },
-    { 0 },
+    {},
 };
 
 const struct cli_command exec_command = {

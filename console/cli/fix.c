@@ -66,7 +66,7 @@ static bool fix_is_wanted(const struct fix *fix, const struct finding *finding)
 
 static bool fix_check_name(struct cli *cli, const char *name)
 {
-    struct buffer known = { 0 };
+    struct buffer known = {};
     const struct finding_row *row;
     for (unsigned i = 0; (row = findings_row(i)) != NULL; i++) {
         if (strcmp(row->name, name) == 0) {
@@ -212,7 +212,7 @@ static bool fix_leave(struct fix *fix, const struct finding *finding, const char
 static struct slot_set fix_find_lossy_slots(
     const struct fix *fix, const struct finding *finding, const struct plan *plan)
 {
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     int64_t strays = plan->kind == PLAN_FAILOVER ? plan->steps[0].strays : 0;
     if (strays == RECOVERY_STRAYS_UNKNOWN)
         slot_set_add_range(&slots, 0, SLOT_COUNT - 1);
@@ -249,7 +249,7 @@ static bool fix_leave_unplanned(struct fix *fix, const struct finding *finding, 
     if (finding->slots == NULL || !plan_repair(fix->cli->model, finding,
                                       &(struct plan_loss){ finding->slots }, &plan, &ignored))
         return fix_leave(fix, finding, why);
-    struct buffer text = { 0 };
+    struct buffer text = {};
     buffer_printf(&text, "%s; to proceed anyway: --accept-loss ", why);
     struct slot_set slots = fix_find_lossy_slots(fix, finding, &plan);
     fix_write_lossy(fix, finding, &slots, &text);
@@ -520,7 +520,7 @@ static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
 static const struct cli_field fix_fields[] = {
     { "repairs", "for each finding: kind, node (empty if none), text, result (planned, repaired, "
                  "not repaired), why (the reason if it was not repaired)" },
-    { 0 },
+    {},
 };
 
 const struct cli_command fix_command = {

@@ -39,7 +39,7 @@ enum {
 
 static void import_write_value(struct import *import, const struct import_key *key)
 {
-    struct buffer payload = { 0 };
+    struct buffer payload = {};
     if (key->value->len > import->largest) {
         cli_keys_refuse_large(import->written, import->from.target, key->name, import->largest);
         return;
@@ -530,7 +530,7 @@ static bool import_write_command(const struct import *import, struct buffer *lin
  * copied, and there is no way to tell which. */
 static json_t *import_about(const struct import *import)
 {
-    struct buffer line = { 0 };
+    struct buffer line = {};
     char summary[ADDRESS_TEXT_MAX + 120], from[ADDRESS_TEXT_MAX];
     address_format(from, &import->sources[0]);
     snprintf(summary, sizeof summary, "copy about %lld keys from %s%s", (long long)import->total,
@@ -552,7 +552,7 @@ static json_t *import_about(const struct import *import)
 static int import_refuse_to_follow(const struct import *import)
 {
     struct cli *cli = import->cli;
-    struct buffer line = { 0 }, words = { 0 };
+    struct buffer line = {}, words = {};
     struct format count;
     struct client_command program = client_command(cli->client, &cli->options.seed);
     bool secret = import_write_command(import, &line);
@@ -688,7 +688,7 @@ static const struct cli_field import_fields[] = {
     { "other_databases",
         "keys in databases that the cluster doesn't have, or that --from-database excludes" },
     CLI_ROOM_FIELD,
-    { 0 },
+    {},
 };
 
 const struct cli_command import_command = {

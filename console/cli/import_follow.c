@@ -392,7 +392,7 @@ static const char *follow_find_loss(struct import_follow *follow, const struct m
  * replica by now, or through one that has failed, are on a node with a new epoch, or still open. */
 static void follow_note_primaries(struct import_follow *follow, const struct model *model)
 {
-    struct slot_set moved = { 0 };
+    struct slot_set moved = {};
     size_t known = follow->target_count, running = 0;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
@@ -479,7 +479,7 @@ static void follow_watch_cluster(struct import_follow *follow)
     follow_check_cluster(follow);
     if (!follow_has_failed(follow) && !slot_set_is_empty(&follow->unwatched))
         follow_repeat(follow, &follow->unwatched);
-    follow->unwatched = (struct slot_set){ 0 };
+    follow->unwatched = (struct slot_set){};
 }
 
 /* A replica may have taken over in this cluster, and may lack writes. */
@@ -589,7 +589,7 @@ static void follow_copy_until_finished(struct import_follow *follow)
         complete = begun;
         if (quiet != 0 && follow->written.count > 0)
             quiet = client_now();
-        follow->written = (struct cli_key_list){ 0 };
+        follow->written = (struct cli_key_list){};
         /* A pause as long as the round leaves the source at least half of its time. */
         int64_t took = client_now() - begun;
         client_run_until(follow->import->client, follow_has_failed, follow,

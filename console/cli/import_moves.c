@@ -51,7 +51,7 @@ static bool import_describe_primary(struct import *import, size_t index, struct 
 
 bool import_look_at_moves(struct import *import)
 {
-    struct buffer now = { 0 };
+    struct buffer now = {};
     bool noticed = true;
     for (size_t i = 0; i < import->source_count && import->owners.len > 0; i++)
         noticed &= import_describe_primary(import, i, &now);
@@ -78,7 +78,7 @@ static redisReply *import_ask_for_count(
 static int64_t import_count_hidden_at(struct client_node *connection)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("server") }, info, version;
-    struct model_node node = { 0 };
+    struct model_node node = {};
     struct hidden_keys hidden;
     bool failed = false;
     redisReply *reply = import_ask_for_count(connection, argv, 2, &failed);

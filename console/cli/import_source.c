@@ -110,7 +110,7 @@ static bool import_lacks_json(struct client_node *node)
 static bool import_is_last_copy(struct client_node *primary, struct bytes replica_info)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") }, info;
-    struct model_figures own = { 0 }, its = { 0 };
+    struct model_figures own = {}, its = {};
     struct error error;
     model_build_figures(&own, replica_info);
     if ((!own.replica && !own.loading) || own.link_up)
@@ -228,7 +228,7 @@ static bool import_check_source(struct import *import, size_t index, struct slot
  * matter, because views differ for a moment after each move and failover. */
 static void import_check_coverage(struct import *import, const struct slot_set *owned)
 {
-    struct slot_set missed = { 0 }, unowned = { 0 };
+    struct slot_set missed = {}, unowned = {};
     struct error error;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (!slot_set_has(&import->owned, slot))
@@ -236,7 +236,7 @@ static void import_check_coverage(struct import *import, const struct slot_set *
     bool refuse = !slot_set_is_empty(&missed);
     if (!refuse && slot_set_is_empty(&unowned))
         return;
-    struct buffer ranges = { 0 };
+    struct buffer ranges = {};
     format_ranges(refuse ? &missed : &unowned, 10, &ranges);
     buffer_terminate(&ranges);
     if (refuse) {
@@ -255,7 +255,7 @@ static void import_check_coverage(struct import *import, const struct slot_set *
 
 void import_check_sources(struct import *import)
 {
-    struct slot_set owned = { 0 };
+    struct slot_set owned = {};
     size_t kept = 0;
     if (import->owners.len == 0) /* a single server */
         return;
@@ -304,7 +304,7 @@ void import_find_primaries(struct import *import)
     const struct model_view_node *own = model_view_own(&view);
     if (!node_id_is_set(&import->named))
         import->named = own->flags & NODE_REPLICA ? own->primary : own->id;
-    import->owned = (struct slot_set){ 0 };
+    import->owned = (struct slot_set){};
     import_add_owned(&view, &import->owned);
     import_write_owners(&view, &import->owners);
     for (size_t i = 0; i < view.line_count && count < IMPORT_SOURCES_MAX; i++) {
@@ -360,7 +360,7 @@ void import_check_link(struct import *import)
 
 void import_look_at_owners(struct import *import)
 {
-    struct buffer owners = { 0 };
+    struct buffer owners = {};
     struct model_view view;
     if (import_read_view(import, &view)) {
         import_write_owners(&view, &owners);
@@ -441,7 +441,7 @@ static void import_check_field_expiry(struct import *import, const char *info)
 static void import_check_format(struct import *import)
 {
     const struct model *model = import->cli->model;
-    struct model_figures source = { 0 };
+    struct model_figures source = {};
     struct bytes argv[] = { BYTES("INFO"), BYTES("server") }, info = BYTES("");
     redisReply *reply = import_ask_optional(import, argv, 2);
     reply_text(reply, &info);
@@ -698,7 +698,7 @@ static bool import_read_name(const char *name, struct cli_options *source, struc
 
 int import_connect(struct import *import)
 {
-    struct cli_options source = { 0 };
+    struct cli_options source = {};
     struct error error;
     if (import->cli->options.given.map) /* the rows of a saved source come later, and override */
         source.client.map = import->cli->options.client.map;

@@ -31,7 +31,7 @@ static bool rebalance_plan(struct rebalance *rebalance, struct plan *plan, struc
 {
     struct cli *cli = rebalance->cli;
     enum plan_measure by = rebalance->request->by;
-    struct slot_set all = { { 0 } };
+    struct slot_set all = {};
     slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     if (by == PLAN_BY_KEYS || by == PLAN_BY_BYTES)
         cli_count_keys(cli, &all, by == PLAN_BY_BYTES);

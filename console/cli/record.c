@@ -53,7 +53,7 @@ static int record_run(struct cli *cli, const struct cli_arguments *arguments)
     return code;
 }
 
-static const struct cli_field record_fields[] = { { "file", "the recording" }, { 0 } };
+static const struct cli_field record_fields[] = { { "file", "the recording" }, {} };
 
 const struct cli_command record_command = {
     .name = "record",

@@ -405,7 +405,7 @@ static int replace_remove_lost_replicas(struct replacement *replacement)
 static int replace_all_steps_of_return(void *context)
 {
     struct replacement *replacement = context;
-    struct plan plan = { 0 };
+    struct plan plan = {};
     int code = CLI_DONE;
     bool again = true;
     for (int i = 0; i < 2 && again && code == CLI_DONE; i++) {
@@ -431,7 +431,7 @@ static int replace_all_steps_of_return(void *context)
 static int replace_announce_return(
     struct replacement *replacement, const char *old_name, const char *new_name)
 {
-    struct plan plan = { 0 };
+    struct plan plan = {};
     int code = replace_plan_return(replacement, &plan);
     if (code != CLI_DONE)
         return code;
@@ -527,7 +527,7 @@ static int replace_run(struct cli *cli, const struct cli_arguments *arguments)
 
 static const struct cli_field replace_fields[] = {
     { "waited_ms", "duration of the new node's initial sync, in milliseconds" },
-    { 0 },
+    {},
 };
 
 const struct cli_command replace_command = {

@@ -61,8 +61,8 @@ static bool reshard_read(struct cli *cli, const char *const *values, const struc
 
 static int reshard_check(struct cli *cli, const struct cli_arguments *arguments)
 {
-    struct slot_set ranges = { { 0 } };
-    struct plan_reshard_request request = { 0 };
+    struct slot_set ranges = {};
+    struct plan_reshard_request request = {};
     if (arguments->values[RESHARD_TO] == NULL)
         return cli_fail(
             cli, CLI_USAGE, "reshard needs --to NODE: the node that receives the slots");
@@ -72,7 +72,7 @@ static int reshard_check(struct cli *cli, const struct cli_arguments *arguments)
 /* The plan depends on which open slots have keys at their other end. */
 static void reshard_count_open_slots(struct cli *cli)
 {
-    struct slot_set open = { { 0 } };
+    struct slot_set open = {};
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         if (open_slots_has(cli->model, s))
             slot_set_add(&open, s);
@@ -84,8 +84,8 @@ static int reshard_run(struct cli *cli, const struct cli_arguments *arguments)
     struct model *model = cli_model_for_moves(cli);
     if (model == NULL)
         return CLI_NO_CONNECTION;
-    struct slot_set ranges = { { 0 } };
-    struct plan_reshard_request request = { 0 };
+    struct slot_set ranges = {};
+    struct plan_reshard_request request = {};
     int sources[MODEL_NODES_MAX];
     if (!reshard_read(cli, arguments->values, model, &request, &ranges, sources))
         return CLI_USAGE;

@@ -48,7 +48,7 @@ static void restore_print_count(
 /* Without a manifest, it isn't known which slots the files cover. */
 static void restore_print_missing_slots(const struct restore *restore)
 {
-    struct slot_set missing = { 0 };
+    struct slot_set missing = {};
     bool known = false;
     slot_set_add_range(&missing, 0, SLOT_COUNT - 1);
     for (size_t i = 0; i < restore->source.count; i++) {
@@ -162,7 +162,7 @@ static bool restore_visit_next(struct restore *restore, const struct restore_fil
     struct cli_rdb *input, int64_t read, struct cli_keys *keys, struct fingerprint_reader *reader)
 {
     struct rdb_record record;
-    struct buffer payload = { 0 };
+    struct buffer payload = {};
     struct error error;
     int64_t *counter;
     uint64_t len;
@@ -262,7 +262,7 @@ static void restore_visit_keys(
             cli_rdb_close(&inputs->open[i]);
     free(inputs);
     cli_progress_end(restore->cli);
-    restore->progress = (struct cli_progress){ 0 };
+    restore->progress = (struct cli_progress){};
 }
 
 /* Runs before the operation is recorded, so an interruption leaves nothing to resume. Returns
@@ -465,7 +465,7 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
     restore->cli = restore->room.cli = cli;
     restore->room.accepted = arguments->values[RESTORE_ACCEPT_LOSS] != NULL;
     restore->path = path != NULL ? path : arguments->words[0];
-    restore->match = match != NULL ? bytes_of(match) : (struct bytes){ 0 };
+    restore->match = match != NULL ? bytes_of(match) : (struct bytes){};
     restore->replace = arguments->values[RESTORE_REPLACE] != NULL;
     restore->missing = arguments->values[RESTORE_MISSING] != NULL;
     restore->partial = arguments->values[RESTORE_PARTIAL] != NULL;
@@ -512,7 +512,7 @@ static const struct cli_field restore_fields[] = {
     { "too_large", "keys whose values are larger than the nodes accept" },
     CLI_KEYS_REFUSED_FIELD,
     CLI_ROOM_FIELD,
-    { 0 },
+    {},
 };
 
 const struct cli_command restore_command = {

@@ -60,7 +60,7 @@ static void restore_collect_names(
 
 void restore_find_duplicates(struct restore *restore)
 {
-    struct restore_names names = { 0 };
+    struct restore_names names = {};
     if (slot_set_is_empty(&restore->shared))
         return;
     for (size_t i = 0; i < restore->source.count && !restore->interrupt.happened; i++)
@@ -83,7 +83,7 @@ void restore_find_duplicates(struct restore *restore)
 
 int restore_fail_duplicates(const struct restore *restore)
 {
-    struct buffer list = { 0 };
+    struct buffer list = {};
     struct format count;
     for (size_t i = 0; i < restore->source.count; i++) {
         const struct restore_file *file = &restore->source.files[i];

@@ -41,7 +41,7 @@ static void restore_write_command(
 
 json_t *restore_about(const struct restore *restore)
 {
-    struct buffer line = { 0 };
+    struct buffer line = {};
     struct format count;
     char summary[200];
     snprintf(summary, sizeof summary, "restore %s from %.120s", format_keys(&count, restore->keys),
@@ -171,7 +171,7 @@ int restore_continue(struct restore *restore)
 {
     struct cli *cli = restore->cli;
     struct operation_entries entries;
-    struct buffer line = { 0 };
+    struct buffer line = {};
     int code = CLI_DONE;
     restore_write_command(restore, false, &line);
     restore->primaries = restore_hash_primaries(cli->model);

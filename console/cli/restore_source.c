@@ -193,7 +193,7 @@ static bool restore_source_add_slots(
     const char *id = json_string_value(json_object_get(node, "name"));
     const json_t *ranges = json_object_get(node, "slots"), *range;
     struct restore_file *file = NULL;
-    struct slot_set open = { 0 };
+    struct slot_set open = {};
     size_t i;
     if (id != NULL && !restore_source_find_open(nodes, node, id, &open))
         return error_set(error, "nodes.json contains invalid slots");
@@ -202,7 +202,7 @@ static bool restore_source_add_slots(
     /* redis-cli copies only primaries, so the file of a replica is from an earlier backup. */
     bool is_replica = json_is_string(json_object_get(node, "replicate"));
     if (is_replica)
-        open = (struct slot_set){ 0 };
+        open = (struct slot_set){};
     if (file == NULL)
         return id == NULL || (json_array_size(ranges) == 0 && slot_set_is_empty(&open)) ||
                error_set(error, "nodes.json lists node %.40s, but its file is missing", id);
@@ -255,7 +255,7 @@ static bool restore_source_read_folder(
 bool restore_source_find(struct restore_source *source, const char *path, struct error *error)
 {
     struct stat info;
-    *source = (struct restore_source){ 0 };
+    *source = (struct restore_source){};
     if (strlen(path) + NAME_MAX >= PATH_MAX)
         return error_set(error, "the path is too long");
     if (stat(path, &info) != 0)
@@ -269,5 +269,5 @@ bool restore_source_find(struct restore_source *source, const char *path, struct
 void restore_source_free(struct restore_source *source)
 {
     free(source->files);
-    *source = (struct restore_source){ 0 };
+    *source = (struct restore_source){};
 }

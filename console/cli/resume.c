@@ -21,7 +21,7 @@ enum { RESUME_BACK, RESUME_FORGET, RESUME_ALL };
 
 void resume_print_hint(struct cli *cli, const struct model *model)
 {
-    struct buffer hint = { 0 };
+    struct buffer hint = {};
     if (interrupted_write_hint(model, &hint)) {
         cli_print(cli, "%.*s\n", (int)hint.len, hint.data);
         cli_set(cli, "interrupted", json_stringn(hint.data, hint.len));
@@ -127,7 +127,7 @@ static int resume_list(struct cli *cli, const struct operation_entries *entries)
 static int resume_ask_for_password(struct cli *cli, const char *line)
 {
     const struct model_node *node = cli->model->nodes[model_any_node(cli->model)];
-    struct buffer words = { 0 };
+    struct buffer words = {};
     if (!shell_words_from_line(&words, line))
         return cli_fail(cli, CLI_PROBLEM, "slotctl can't finish this operation");
     cli_announce(cli, "%s%.*s", client_command(cli->client, &node->address).text, (int)words.len,
@@ -430,7 +430,7 @@ static const struct cli_field resume_fields[] = {
     { "failed", "number of commands that failed" },
     { "results",
         "for each command: line, exit_code, error, and the members of its own JSON output" },
-    { 0 },
+    {},
 };
 
 const struct cli_command resume_command = {

@@ -62,7 +62,7 @@ static char **rolling_words(
     struct cli_node named = { .id = node->id, .address = rolling_own_address(model, node) };
     char **words = memory_alloc_zeroed((size_t)arguments->count + 1, sizeof *words);
     for (int i = 0; i < arguments->count; i++) {
-        struct buffer word = { 0 };
+        struct buffer word = {};
         rolling_write_word(&word, arguments->words[i], &named);
         words[i] = word.data;
     }
@@ -91,7 +91,7 @@ static bool rolling_write_command(char *const *words, size_t count,
 static void rolling_announce(
     struct cli *cli, const struct cli_node *node, char **words, size_t count)
 {
-    struct buffer line = { 0 };
+    struct buffer line = {};
     rolling_write_command(words, count, shell_words_quote, &line);
     cli_announce(cli, "%s: %.*s", node->name, (int)line.len, line.data);
     buffer_free(&line);
@@ -217,8 +217,8 @@ static int rolling_do_node(struct rolling *rolling)
         code = rolling_check_others(cli, node);
     if (code == CLI_DONE)
         code = rolling_check_node(cli, node, program, rolling->syncs);
-    struct rolling_sync before = { 0 };
-    struct model_settings settings = { 0 };
+    struct rolling_sync before = {};
+    struct model_settings settings = {};
     json_t *run_ids = rolling_check_run_ids(cli->model);
     if (code == CLI_DONE) {
         settings = cli->model->nodes[model_find_id(cli->model, &node->id)]->settings;
@@ -275,7 +275,7 @@ static void rolling_sort(const struct model *model, struct cli_nodes *nodes)
 /* Appends the options that name the remaining nodes, and those of them that need a full sync. */
 static void rolling_write_rest(const struct rolling *rolling, bool by_id, struct buffer *out)
 {
-    struct buffer synced = { 0 };
+    struct buffer synced = {};
     size_t start = out->len;
     for (size_t i = rolling->done; i < rolling->nodes->count; i++) {
         const struct cli_node *node = &rolling->nodes->items[i];
@@ -296,7 +296,7 @@ static void rolling_name_rest(const struct rolling *rolling)
     const struct model *model = rolling->cli->model;
     const struct cli_node *node = &rolling->nodes->items[rolling->done];
     int index = model_find_id(model, &node->id);
-    struct buffer error = { 0 }, rest = { 0 };
+    struct buffer error = {}, rest = {};
     buffer_printf(&error, "%s\n", rolling->cli->error);
     if (rolling->syncs && index != MODEL_NOBODY && model->nodes[index]->replica)
         buffer_printf(&error,
@@ -349,7 +349,7 @@ static json_t *rolling_about(const struct rolling *rolling)
     const struct cli_nodes *nodes = rolling->nodes;
     const struct cli_arguments *arguments = rolling->arguments;
     size_t done = rolling->done;
-    struct buffer line = { 0 };
+    struct buffer line = {};
     char summary[100];
     json_t *changes = json_array();
     buffer_append_text(&line, "rolling ");
@@ -494,7 +494,7 @@ static int rolling_choose_synced(
 
 static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
 {
-    struct cli_nodes nodes, named = { 0 };
+    struct cli_nodes nodes, named = {};
     if (cli_model_with_losses(cli) == NULL)
         return CLI_NO_CONNECTION;
     int code = cli_nodes_choose(cli, "--at", arguments->values[ROLLING_AT], &nodes);
@@ -532,7 +532,7 @@ static int rolling_run(struct cli *cli, const struct cli_arguments *arguments)
 static const struct cli_field rolling_fields[] = {
     { "nodes_done", "number of nodes for which the command was run" },
     { "waited_ms", "duration of the last wait for replicas, in milliseconds" },
-    { 0 },
+    {},
 };
 
 const struct cli_command rolling_command = {

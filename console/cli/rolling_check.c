@@ -236,7 +236,7 @@ int rolling_check_node(
     if (request.node == MODEL_NOBODY)
         return cli_fail(cli, CLI_PROBLEM, "%s has left the cluster", node->name);
     struct cli_node next = *node;
-    struct cli_nodes one = { .items = &next, .count = 1 }, none = { 0 };
+    struct cli_nodes one = { .items = &next, .count = 1 }, none = {};
     if (!guard_permits(model, &request, &error))
         return cli_fail(
             cli, CLI_PROBLEM, "the command was not run for %s: %s", node->name, error.text);
@@ -274,7 +274,7 @@ int rolling_check_all_answer(struct cli *cli)
     if (lost == MODEL_NOBODY)
         return CLI_DONE;
     model_node_name(model, lost, name, sizeof name);
-    struct buffer removal = { 0 };
+    struct buffer removal = {};
     if (rolling_may_remove(model, lost))
         buffer_printf(&removal,
             ", or remove it from the cluster if it is gone for good: %s remove %s",

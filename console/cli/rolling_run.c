@@ -27,9 +27,9 @@ static void rolling_run_reap(pid_t pid, int *status)
     }
 }
 
-static _Noreturn void rolling_run_supervise(char **words, const sigset_t *mask, int pipe)
+[[noreturn]] static void rolling_run_supervise(char **words, const sigset_t *mask, int pipe)
 {
-    struct rolling_result result = { 0 };
+    struct rolling_result result = {};
     posix_spawnattr_t attributes;
     pid_t pid;
     prctl(PR_SET_NAME, "rolling"); /* so that it survives pkill slotctl */
@@ -56,7 +56,7 @@ static bool rolling_run_has_ended(void *context)
 
 static struct rolling_result rolling_run_wait(struct client *client, pid_t supervisor, int pipe)
 {
-    struct rolling_result result = { 0 };
+    struct rolling_result result = {};
     bool has_ended = false;
     int status = SIGKILL; /* as waitpid reports that signal */
     struct event *end =

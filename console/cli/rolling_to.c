@@ -205,7 +205,7 @@ static int rolling_to_compare_commands(
     struct cli *cli, struct cli_node *old, struct cli_node *new_node, const char *program)
 {
     struct bytes info, name;
-    struct buffer copy = { 0 }; /* the next request frees the reply */
+    struct buffer copy = {}; /* the next request frees the reply */
     int code = CLI_DONE;
     if (!ASK(cli, old, BYTES("INFO"), BYTES("commandstats")) || !reply_text(old->reply, &info))
         return rolling_to_fail_asking(cli, old, "INFO");

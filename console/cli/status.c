@@ -111,7 +111,7 @@ static void status_fill_row(const struct model *model, int index, struct row *ro
             node->heard_at != 0 ? format_duration(&age, now - node->heard_at) : "");
     }
     if (node->slot_count > 0) {
-        struct buffer ranges = { 0 };
+        struct buffer ranges = {};
         format_ranges(&node->slots, 8, &ranges);
         snprintf(row->cells[COLUMN_RANGES], CELL, "%.*s", (int)ranges.len, ranges.data);
         buffer_free(&ranges);
@@ -138,7 +138,7 @@ static size_t status_fill_rows(const struct model *model, struct row *rows)
 /* In columns; effectively unlimited if the output goes to a file. */
 static int status_terminal_width(void)
 {
-    struct winsize size = { 0 };
+    struct winsize size = {};
     return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : INT_MAX;
 }
 
@@ -320,7 +320,7 @@ static json_t *status_to_json(const struct model *model)
 
 static void status_print(struct cli *cli, const struct model *model, const char *before)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     struct row *rows = memory_alloc((model->node_count + 1) * sizeof *rows);
     size_t count = status_fill_rows(model, rows);
     buffer_append_text(&out, before);
@@ -401,7 +401,7 @@ static const struct cli_field status_fields[] = {
         "slot_count, slots ([first, last], ...), keys, memory, clients, offset, lag (bytes behind "
         "the primary), uptime (seconds), ops, link_up, version. Unknown values are null" },
     { "interrupted", "a summary of what slotctl resume would list, or null" },
-    { 0 },
+    {},
 };
 
 const struct cli_command status_command = {

@@ -87,7 +87,7 @@ static int tls_run(struct cli *cli, const struct cli_arguments *arguments)
     int64_t offset = PLAN_PORT_OFFSET;
     if (!tls_read_offset(cli, arguments, &offset))
         return CLI_USAGE;
-    struct cli_nodes nodes = { 0 };
+    struct cli_nodes nodes = {};
     int code = cli_nodes_choose(cli, "", NULL, &nodes);
     if (code == CLI_DONE)
         cli_nodes_ask(cli, &nodes, get, sizeof get / sizeof *get);

@@ -92,7 +92,7 @@ static int up_read(struct up *up, const struct cli_arguments *arguments)
     int code = up_read_options(up, arguments);
     if (code != CLI_DONE)
         return code;
-    struct buffer dir = { 0 };
+    struct buffer dir = {};
     shell_words_quote(&dir, bytes_of(up->dir));
     snprintf(up->down, sizeof up->down, "slotctl down --dir %.*s",
         BYTES_SHOWN(buffer_bytes(&dir), LOCAL_PATH_MAX));
@@ -114,7 +114,7 @@ static bool up_is_plain(const char *dir)
 
 int up_connect(struct cli *cli, const char *dir)
 {
-    struct tls_options tls = { 0 };
+    struct tls_options tls = {};
     struct error error;
     if (!local_certificates_find(dir, &tls) || up_is_plain(dir) ||
         strcmp(tls.ca, client_options(cli->client)->tls.ca) == 0)
@@ -221,7 +221,7 @@ static bool up_is_cluster(const struct up *up, const struct model *model)
 static int up_wait_for_cluster(struct up *up)
 {
     struct cli *cli = up->cli;
-    struct buffer alone = { 0 };
+    struct buffer alone = {};
     const struct address *member = &cli->options.seed;
     for (size_t i = cli->model->node_count; i-- > 0;)
         if (cli->model->nodes[i]->has_view && !up_is_alone(cli->model->nodes[i]))
@@ -393,7 +393,7 @@ static const struct cli_field up_fields[] = {
     { "started", "number of nodes that weren't running" },
     { "running", "number of nodes that were already running" },
     { "waited_ms", "how long the replicas took to get in sync, in milliseconds" },
-    { 0 },
+    {},
 };
 
 const struct cli_command up_command = {

@@ -393,7 +393,7 @@ static int wait_run(struct cli *cli, const struct cli_arguments *arguments)
 
 static const struct cli_field wait_fields[] = {
     { "waited_ms", "how long it took, in milliseconds" },
-    { 0 },
+    {},
 };
 
 const struct cli_command wait_command = {

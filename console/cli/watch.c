@@ -92,7 +92,7 @@ static void watch_on_owned_counted(void *context, unsigned failed)
 
 static void watch_count_keys(struct watching *watching)
 {
-    struct slot_set all = { { 0 } };
+    struct slot_set all = {};
     slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     if (watching->count == NULL)
         watching->count =
@@ -132,7 +132,7 @@ const struct cli_field watch_fields[] = {
     { "finding", "if the kind is finding: its name, as in check; otherwise null" },
     { "severity", "good, neutral or bad; good means that a problem was resolved" },
     { "text", "a description of the event" },
-    { 0 },
+    {},
 };
 
 const struct cli_command watch_command = {

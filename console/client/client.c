@@ -116,7 +116,7 @@ struct client_command client_redis_cli_command(const struct client *client, stru
     static const struct client_options plain;
     const struct client_options *options = client != NULL ? &client->options : &plain;
     const struct tls_options *tls = &options->tls;
-    struct buffer line = { 0 };
+    struct buffer line = {};
     struct stat ca;
     buffer_printf(
         &line, "redis-cli%s%s", tls->on ? " --tls" : "", tls->insecure ? " --insecure" : "");

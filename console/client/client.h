@@ -6,7 +6,6 @@
 #include "common/bytes.h"
 #include "console/client/address_map.h"
 #include "console/client/tls.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -29,5 +29,5 @@ void connections_close(struct connections *connections)
     for (size_t i = 0; i < connections->count; i++)
         client_node_free(connections->nodes[i]);
     free(connections->nodes);
-    *connections = (struct connections){ 0 };
+    *connections = (struct connections){};
 }

@@ -129,7 +129,7 @@ void client_node_stream(struct client_node *node, const struct bytes *argv, size
 
 void client_node_tell(struct client_node *node, const struct bytes *argv, size_t argc)
 {
-    struct buffer command = { 0 };
+    struct buffer command = {};
     resp_write_command(&command, argv, argc);
     if (node->stream != NULL &&
         evbuffer_get_length(bufferevent_get_output(node->stream)) < CLIENT_OUTPUT_MAX)

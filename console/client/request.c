@@ -14,7 +14,7 @@ enum { FRAMING_MAX = 16 };                           /* bytes that RESP adds to 
 struct client_request *request_new(const struct bytes *argv, size_t argc)
 {
     struct client_request *request = memory_alloc_zeroed(1, sizeof *request);
-    struct buffer command = { 0 };
+    struct buffer command = {};
     size_t size = FRAMING_MAX;
     size_t what = 0;
     for (size_t i = 0; i < argc; i++) {

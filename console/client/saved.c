@@ -15,7 +15,7 @@ enum { LINE_LENGTH = 2048 };
 static struct buffer saved_path(void)
 {
     const char *folder = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
-    struct buffer path = { 0 };
+    struct buffer path = {};
     if (folder != NULL && folder[0] == '/')
         buffer_printf(&path, "%s/slotctl/config", folder);
     else

@@ -61,7 +61,7 @@ static bool seeds_have_login(struct bytes text)
 bool seeds_parse(struct bytes text, struct seeds *seeds, struct error *error)
 {
     size_t names = 0;
-    *seeds = (struct seeds){ 0 };
+    *seeds = (struct seeds){};
     if (seeds_have_login(text))
         return error_set(error, "a node address has the form HOST or HOST:PORT; use -u for a URI "
                                 "of the form redis://[user:password@]host[:port]");

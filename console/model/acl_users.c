@@ -66,7 +66,7 @@ static bool acl_users_find(struct bytes lines, struct bytes name, struct bytes *
 static void acl_users_list_missing(
     struct bytes rules, struct bytes others, const char *title, struct buffer *out)
 {
-    struct buffer spaced = { 0 };
+    struct buffer spaced = {};
     size_t start = out->len;
     while (rules.len > 0 && out->len <= DETAILS_MAX) {
         struct bytes rule = bytes_cut(&rules, ' ');
@@ -87,7 +87,7 @@ static void acl_users_list_missing(
 static void acl_users_report(struct bytes name, const char *verb, struct bytes before,
     struct bytes after, acl_users_take *take, void *context)
 {
-    struct buffer rules = { 0 };
+    struct buffer rules = {};
     char what[130], details[DETAILS_MAX + 4];
     acl_users_list_missing(after, before, before.len > 0 ? "added" : "with", &rules);
     if (after.len > 0)

@@ -500,7 +500,7 @@ static void build_read_replicas(
 
 static void build_read_leftovers(struct model *model, struct model_node *node, struct bytes info)
 {
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     struct bytes value;
     if (reply_field(info, "cluster_leftover_slots", &value) && !slot_set_parse(value, &slots, NULL))
         slot_set_add_range(&slots, 0, SLOT_COUNT - 1);

@@ -47,7 +47,7 @@ static bool busiest_client_read_line(struct bytes line, struct client_traffic *c
 
 static struct client_traffics busiest_client_read_list(struct bytes list)
 {
-    struct client_traffics all = { 0 };
+    struct client_traffics all = {};
     for (const char *end; list.len > 0 && (end = memchr(list.data, '\n', list.len));) {
         size_t len = (size_t)(end - list.data);
         MEMORY_RESERVE(all.items, all.capacity, all.count + 1);

@@ -117,7 +117,7 @@ static void command_doc_read_arguments(const redisReply *arguments, struct comma
 {
     for (size_t i = 0; arguments != NULL && i < arguments->elements; i++) {
         struct command_argument *argument = &doc->arguments[doc->argument_count];
-        struct buffer text = { 0 };
+        struct buffer text = {};
         if (doc->argument_count == COMMAND_ARGUMENTS_MAX)
             return;
         command_doc_write(&text, arguments->element[i], 0);
@@ -165,7 +165,7 @@ bool command_doc_read(const redisReply *reply, struct command_doc *doc)
     if (reply == NULL || reply->elements < 2 || reply->element[1]->elements == 0)
         return false;
     const redisReply *about = reply->element[1];
-    struct buffer summary = { 0 };
+    struct buffer summary = {};
     command_doc_add(&summary, command_doc_text(about, "summary"));
     text_print(doc->summary, sizeof doc->summary, "%.*s", (int)summary.len,
         summary.len > 0 ? summary.data : "");

@@ -110,11 +110,11 @@ static struct finding_text comparison_owner_name(
 /* All slots that went from one node to another are one difference. */
 static void comparison_of_slots(const struct comparison *comparison)
 {
-    struct slot_set listed = { { 0 } };
+    struct slot_set listed = {};
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         struct node_id old = comparison_owner(comparison->before, s),
                        new = comparison_owner(comparison->after, s);
-        struct slot_set moved = { { 0 } };
+        struct slot_set moved = {};
         if (node_id_equal(&old, &new) || slot_set_has(&listed, s))
             continue;
         for (unsigned t = s; t < SLOT_COUNT; t++) {
@@ -298,7 +298,7 @@ struct comparison_users {
 static void comparison_take_user(void *context, const char *what, const char *details)
 {
     struct comparison_users *users = context;
-    struct buffer key = { 0 };
+    struct buffer key = {};
     buffer_printf(&key, "%s\n%s", what, details);
     buffer_terminate(&key);
     if (json_object_get(users->changes, key.data) == NULL)

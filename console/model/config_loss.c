@@ -238,7 +238,7 @@ struct config_loss config_loss_find(const struct model *model, const char *direc
     const json_t *to, const struct config_loss *known)
 {
     enum { SLACK_BYTES = 1 << 20 };
-    struct config_loss loss = { 0 };
+    struct config_loss loss = {};
     struct finding_text later = { "" };
     struct finding_text now =
         config_loss_describe_evictions(model, directive, to, false, &loss.evicted);

@@ -59,7 +59,7 @@ static unsigned disagreement_count_slots(const struct model_view_node *node)
 static bool disagreement_check_slots(
     struct disagreements *all, int from, int about, const struct model_view_node *node)
 {
-    struct slot_set wrong = { { 0 } };
+    struct slot_set wrong = {};
     int owner = MODEL_NOBODY;
     for (size_t r = 0; r < node->range_count; r++) {
         for (unsigned s = node->ranges[r].first; s <= node->ranges[r].last; s++) {
@@ -104,7 +104,7 @@ static bool disagreement_check_role(
 static void disagreement_check_missing(struct disagreements *all, int from)
 {
     const struct model_view *view = &all->model->nodes[from]->view;
-    struct slot_set missing = { { 0 } };
+    struct slot_set missing = {};
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         if (all->model->slots[s].owner != MODEL_NOBODY)
             slot_set_add(&missing, s);

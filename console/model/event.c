@@ -61,7 +61,7 @@ const struct model_event *model_log_at(const struct model_log *log, size_t ago)
 void model_log_free(struct model_log *log)
 {
     free(log->ring);
-    *log = (struct model_log){ 0 };
+    *log = (struct model_log){};
 }
 
 const char *model_event_kind_text(enum model_event_kind kind)

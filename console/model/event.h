@@ -4,7 +4,6 @@
 #define CONSOLE_MODEL_EVENT_H
 
 #include "common/node_id.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #include "common/slot.h"
 #include "console/client/client.h"
 #include "console/model/settings.h"
-#include <stdbool.h>
 #include <stdint.h>
 
 struct findings;

@@ -285,7 +285,7 @@ static void findings_write_past(const char *text, char *past, size_t size)
 {
     static const char *const predictions[] = { ": if ", ": when ", ": clients reject ",
         ": clients can", ": keys expire ", ": commands for ", "; " };
-    struct buffer out = { 0 };
+    struct buffer out = {};
     for (const char *at = text; *at != '\0';) {
         const char *end = *at == '"' ? strchr(at + 1, '"') : *at == '(' ? strchr(at, ')') : NULL;
         size_t len = end != NULL ? (size_t)(end - at) + 1 : strcspn(at, " ,:;");
@@ -394,7 +394,7 @@ void findings_free(struct findings *findings)
 {
     findings_free_items(findings->items, findings->total);
     findings_free_items(findings->ended, findings->ended_count);
-    *findings = (struct findings){ 0 };
+    *findings = (struct findings){};
 }
 
 const struct finding_row *findings_row(unsigned index)
@@ -423,7 +423,7 @@ static json_t *finding_to_json(const struct finding *finding)
     if (finding->name[0] != '\0')
         json_object_set_new(object, "node", json_string(finding->name));
     if (finding->slots != NULL) {
-        struct buffer ranges = { 0 };
+        struct buffer ranges = {};
         format_ranges(finding->slots, 0, &ranges);
         json_object_set_new(object, "slots", json_stringn(ranges.data, ranges.len));
         buffer_free(&ranges);

@@ -276,11 +276,11 @@ static bool findings_is_under_way(const struct model *model, unsigned slot)
 static void findings_find_open(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
-    struct slot_set listed = { { 0 } };
+    struct slot_set listed = {};
     for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++) {
         if (!open_slots_has(model, s) || slot_set_has(&listed, s))
             continue;
-        struct slot_set set = { { 0 } };
+        struct slot_set set = {};
         bool under_way = findings_is_under_way(model, s);
         for (unsigned t = s; t < SLOT_COUNT; t++) {
             if (open_slots_has(model, t) && findings_is_under_way(model, t) == under_way &&
@@ -366,7 +366,7 @@ static void findings_add_stray_keys(struct findings *findings, const struct find
     const struct model *model, int index, bool outdated)
 {
     const struct model_node *node = model->nodes[index];
-    struct slot_set set = { { 0 } };
+    struct slot_set set = {};
     int64_t keys = 0;
     for (size_t k = 0; k < node->stray_count; k++) {
         unsigned slot = node->strays[k].slot;

@@ -265,7 +265,7 @@ static void findings_find_refusing(
 static void findings_find_missing_permissions(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
-    struct buffer text = { 0 }, unseen = { 0 };
+    struct buffer text = {}, unseen = {};
     size_t nodes = 0;
     unsigned wanted = 0, refused = 0;
     for (unsigned p = 0; p < PERMISSION_COUNT; p++)

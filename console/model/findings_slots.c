@@ -25,7 +25,7 @@ static const char *findings_has(const struct slot_set *set)
 static void findings_find_unowned(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
-    struct slot_set set = { { 0 } };
+    struct slot_set set = {};
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         if (model->slots[s].owner == MODEL_NOBODY)
             slot_set_add(&set, s);
@@ -48,7 +48,7 @@ static void findings_find_unowned(
 static void findings_find_denied(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
-    struct slot_set set = { { 0 } };
+    struct slot_set set = {};
     int owner = MODEL_NOBODY;
     bool several = false;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
@@ -201,7 +201,7 @@ static void findings_advise_doubtful_successor(
         { primary, RECOVERY_ON_DISK } };
     struct finding_text name = finding_node_name(model, successor);
     struct format keys;
-    struct buffer command = { 0 };
+    struct buffer command = {};
     finding_set_repair(finding, model, REPAIR_ASSIGN_SLOTS, MODEL_NOBODY);
     buffer_printf(&command, "%s --accept-loss ", finding->advice);
     format_ranges(finding->slots, 0, &command);
@@ -222,7 +222,7 @@ static void findings_advise_doubtful_successor(
 static void findings_advise_hidden_key_holder(
     struct finding *finding, const struct model *model, int primary, int successor)
 {
-    struct buffer slots = { 0 };
+    struct buffer slots = {};
     format_ranges(finding->slots, 0, &slots);
     finding_advise(finding,
         "don't start %s yet: %s may have taken over from it without these slots, and has hidden "
@@ -461,7 +461,7 @@ static void findings_find_disputed(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     for (int i = 0; model->disputed > 0 && i < (int)model->node_count; i++) {
-        struct slot_set set = { { 0 } };
+        struct slot_set set = {};
         for (unsigned s = 0; s < SLOT_COUNT; s++)
             if (model->slots[s].disputed && model->slots[s].owner == i &&
                 model->slots[s].second_owner == MODEL_NOBODY)
@@ -565,12 +565,12 @@ static void findings_add_claimed_twice(struct findings *findings, const struct f
 static void findings_find_claimed_twice(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
-    struct slot_set listed = { { 0 } };
+    struct slot_set listed = {};
     for (unsigned s = 0; model->disputed > 0 && s < SLOT_COUNT; s++) {
         int second = model->slots[s].second_owner, owner = model->slots[s].owner;
         if (second == MODEL_NOBODY || slot_set_has(&listed, s))
             continue;
-        struct slot_set set = { { 0 } };
+        struct slot_set set = {};
         for (unsigned t = s; t < SLOT_COUNT; t++) {
             if (model->slots[t].second_owner == second && model->slots[t].owner == owner) {
                 slot_set_add(&set, t);

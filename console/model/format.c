@@ -2,7 +2,6 @@
 #include "console/model/format.h"
 
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -189,7 +188,7 @@ struct format_slots format_slots(const struct slot_set *set)
 {
     enum { RANGES_SHOWN = 6 };
     struct format_slots slots;
-    struct buffer ranges = { 0 };
+    struct buffer ranges = {};
     format_ranges(set, RANGES_SHOWN, &ranges);
     snprintf(slots.text, sizeof slots.text, "slot%s %.*s", slot_set_count(set) == 1 ? "" : "s",
         (int)ranges.len, ranges.len > 0 ? ranges.data : "");

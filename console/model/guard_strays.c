@@ -40,7 +40,7 @@ static bool guard_check_hidden(const struct model *model, int index, struct erro
 bool guard_check_strays(const struct model *model, int heir, int primary, struct error *error)
 {
     const struct model_node *node = model->nodes[heir];
-    struct slot_set closed = { { 0 } };
+    struct slot_set closed = {};
     struct format keys;
     bool deletes = heir == primary ? model_node_deletes_strays(node)
                                    : model_node_deletes_strays_if_promoted(node);
@@ -137,7 +137,7 @@ static bool guard_is_swapping(const struct model *model, int node)
     bool imports = false;
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         imports |= guard_is_target(model, node, s);
-    return imports && guard_may_empty(model, node, &(struct slot_set){ { 0 } });
+    return imports && guard_may_empty(model, node, &(struct slot_set){});
 }
 
 static bool guard_fail_importing(const struct model *model, unsigned slot, struct error *error)
@@ -159,7 +159,7 @@ static bool guard_fail_importing(const struct model *model, unsigned slot, struc
 static bool guard_check_other_slots(
     const struct model *model, int index, const struct slot_set *slots, struct error *error)
 {
-    struct slot_set others = { { 0 } };
+    struct slot_set others = {};
     struct format keys;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         if (slot_set_has(slots, s))

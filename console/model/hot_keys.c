@@ -82,7 +82,7 @@ static unsigned hot_keys_percent(double share)
 
 static void hot_keys_keep_name(struct model_load *load, struct bytes key)
 {
-    struct buffer word = { 0 };
+    struct buffer word = {};
     words_quote(&word, key);
     int quote = word.data[0] == '"';
     text_print(load->key, sizeof load->key, "%.*s", (int)word.len - 2 * quote, word.data + quote);

@@ -508,7 +508,7 @@ static void key_count_ask_stats(struct model_key_count *count, unsigned first)
     char from[16], to[16];
     int owner = count->model->slots[first].owner;
     unsigned last = first / SPAN * SPAN + SPAN - 1;
-    struct slot_set span = { { 0 } };
+    struct slot_set span = {};
     for (unsigned s = first; s <= last; s++) {
         if (slot_set_has(&count->spans, s) && count->model->slots[s].owner == owner) {
             slot_set_remove(&count->spans, s);
@@ -672,7 +672,7 @@ void model_key_count_outdated(const struct model *model, const struct slot_set *
     int64_t max_age_ms, struct slot_set *outdated)
 {
     int64_t now = client_now();
-    *outdated = (struct slot_set){ { 0 } };
+    *outdated = (struct slot_set){};
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         bool known = model->slot_keys[s] != MODEL_KEYS_UNKNOWN &&
                      (!bytes || (model->slot_bytes[s] != MODEL_KEYS_UNKNOWN &&
@@ -729,7 +729,7 @@ struct model_key_count *model_key_count_start_elsewhere(
             node->hidden_keys = 0;
             node->strays_unknown = node->hidden_keys_unknown = node->hidden_keys_postponed = false;
         }
-        node->counted = (struct slot_set){ { 0 } };
+        node->counted = (struct slot_set){};
         if (answers)
             count->nodes[count->node_count++] = (struct asked_node){ node->id, differs,
                 node->strays_at - (node->stray_count > 0 ? STRAYS_AHEAD_MS : 0) };

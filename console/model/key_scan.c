@@ -93,7 +93,7 @@ static void key_scan_on_expiry(void *context, struct client_answer *answer)
 
 static void key_scan_take(struct key_scan_node *node)
 {
-    struct bytes argv[] = { BYTES("PTTL"), { 0 } };
+    struct bytes argv[] = { BYTES("PTTL"), {} };
     node->place = 0;
     while (key_scan_take_name(node, &argv[1])) {
         if (node->scan->by_expiry) {

@@ -74,7 +74,7 @@ static bool majority_add_if_at_risk(
 
 struct majority_risk majority_find_risk(const struct model *model)
 {
-    struct majority_risk risk = { 0 };
+    struct majority_risk risk = {};
     for (int i = 0; i < (int)model->node_count; i++)
         majority_add_if_at_risk(&risk, model, i);
     return risk;
@@ -85,7 +85,7 @@ bool majority_endangers_others(
 {
     if (model->nodes[primary]->slot_count == 0 || !model_node_is_lost(model->nodes[primary]))
         return false; /* the number of votes stays the same */
-    struct majority_risk risk = { 0 };
+    struct majority_risk risk = {};
     bool endangers = false;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
@@ -168,7 +168,7 @@ static bool majority_find_election(
 
 bool majority_elects_outdated(const struct model *model, int primary)
 {
-    return majority_find_election(model, primary, &(struct recovery){ 0 });
+    return majority_find_election(model, primary, &(struct recovery){});
 }
 
 struct recovery_backup majority_advise_on_election(const struct model *model, int primary)

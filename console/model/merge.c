@@ -193,7 +193,7 @@ static void merge_find_lost_address(struct model *model, int index, int64_t now,
     }
     if (release != NULL)
         release(node);
-    node->address = node->announced = (struct address){ 0 };
+    node->address = node->announced = (struct address){};
 }
 
 static void merge_roles(struct model *model, int64_t now, int64_t wall, int64_t fresh_ms,
@@ -242,7 +242,7 @@ struct opinions {
 static struct opinions merge_count_opinions(
     const struct model *model, int index, int64_t now, int64_t fresh_ms)
 {
-    struct opinions opinions = { 0 };
+    struct opinions opinions = {};
     for (size_t i = 0; i < model->node_count; i++) {
         if ((int)i == index || !model_node_is_usable(model->nodes[i], now, fresh_ms))
             continue;
@@ -510,12 +510,12 @@ static void merge_awaited(const struct model *model, struct model_node *node)
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
     if (primary == MODEL_NOBODY || !finding_has_figures(model->nodes[primary]) ||
         !finding_has_figures(node) || node->figures.link_up) {
-        node->awaited = (struct node_id){ 0 };
+        node->awaited = (struct node_id){};
         return;
     }
     int64_t syncs = model->nodes[primary]->figures.full_syncs;
     if (!node_id_equal(&node->awaited, &node->primary) || syncs < node->awaited_syncs) {
-        node->awaited = node->syncs ? node->primary : (struct node_id){ 0 };
+        node->awaited = node->syncs ? node->primary : (struct node_id){};
         node->awaited_syncs = syncs;
     }
 }

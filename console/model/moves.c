@@ -64,7 +64,7 @@ static void moves_log_pending(struct model *model)
     if (pending->count == 0)
         return;
     char from[80], to[80];
-    struct buffer ranges = { 0 };
+    struct buffer ranges = {};
     moves_name_shard(model, pending->from, from, sizeof from);
     moves_name_shard(model, pending->to, to, sizeof to);
     format_ranges(&pending->slots, 6, &ranges);

@@ -161,8 +161,8 @@ struct finding_text open_slots_describe_lost_target(
 
 bool open_slots_fail_lost_target(const struct model *model, int target, struct error *error)
 {
-    struct slot_set slots = { { 0 } };
-    struct buffer ranges = { 0 };
+    struct slot_set slots = {};
+    struct buffer ranges = {};
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         if (open_slots_named_target(&model->slots[s]) == target ||
             open_slots_lost_target(model, s) == target)

@@ -3,7 +3,6 @@
 #define CONSOLE_MODEL_OPEN_SLOTS_H
 
 #include "console/model/finding.h"
-#include <stdbool.h>
 
 struct error;
 struct model;

@@ -33,7 +33,7 @@ struct ping_sample {
 
 struct model_pings ping_sample_begin(int64_t poll_ms)
 {
-    struct model_pings pings = { 0 };
+    struct model_pings pings = {};
     if (poll_ms > STALLED_POLL_MS)
         ping_sample_add(&pings, poll_ms);
     pings.poll_ms = pings.total_ms;
@@ -105,7 +105,7 @@ bool ping_sample_take(struct model *model)
         int64_t poll_ms = node->slowest_poll_ms;
         bool suspect = poll_ms > PING_SLOW_MS && node->contact == MODEL_ANSWERED;
         node->slowest_poll_ms = 0;
-        node->pings = (struct model_pings){ 0 };
+        node->pings = (struct model_pings){};
         if (!suspect)
             continue;
         struct ping_sample *sample = &samples[count++];

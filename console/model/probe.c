@@ -456,7 +456,7 @@ static void probe_name_connection(struct model_probe *probe, bool settings)
         probe->node->own_requests += client_node_name(probe->connection);
         return;
     }
-    struct buffer name = { 0 };
+    struct buffer name = {};
     probe_letters_write(model, &name);
     probe_publish_name(probe, name.data);
     buffer_free(&name);
@@ -483,7 +483,7 @@ static void probe_ask_acl_log(struct model_probe *probe, int64_t limit)
 static void probe_take_shards(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
-    struct buffer lost = { 0 };
+    struct buffer lost = {};
     if (answer->error == NULL) {
         probe_shards_write(answer->reply, &lost);
         probe_shards_read_offsets(answer->reply, probe->probing->model);

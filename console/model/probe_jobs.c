@@ -19,7 +19,7 @@ static void probe_jobs_take(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
     struct model_figures *figures = &probe->node->figures;
-    struct buffer summary = { 0 };
+    struct buffer summary = {};
     if (answer->error == NULL)
         migration_job_summarize(answer->reply, figures->clock_us / 1000, &summary);
     buffer_terminate(&summary);

@@ -59,7 +59,7 @@ static bool probe_has_lost_node(const struct model *model)
 void probe_record_view(struct model_probe *probe, struct bytes text)
 {
     const struct probing *probing = probe->probing;
-    struct buffer even = { 0 };
+    struct buffer even = {};
     if (!probe_is_recorded(probe))
         return;
     if (recording_spacing(probing->recording, probing->model->node_count) > 0 &&
@@ -75,7 +75,7 @@ void probe_record_view(struct model_probe *probe, struct bytes text)
 void probe_record_info(const struct model_probe *probe, struct bytes text)
 {
     const struct probing *probing = probe->probing;
-    struct buffer cut = { 0 };
+    struct buffer cut = {};
     if (!probe_is_recorded(probe))
         return;
     if (recording_spacing(probing->recording, probing->model->node_count) > 0) {
@@ -88,7 +88,7 @@ void probe_record_info(const struct model_probe *probe, struct bytes text)
 
 void probe_record_settings(const struct model_probe *probe)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     setting_write_all(&probe->node->settings, &text);
     probe_record(probe, RECORDING_SETTINGS, buffer_bytes(&text));
     if (probe->node->other_settings.len > 0)

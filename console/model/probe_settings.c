@@ -49,7 +49,7 @@ static void probe_keep_text(struct model_probe *probe, struct buffer *kept, stru
 static void probe_take_other_settings(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     if (answer->error == NULL && probe->node->contact != MODEL_OTHER_NODE)
         setting_write_others(answer->reply, &text);
     else if (permission_is_denial(answer->reply))
@@ -61,7 +61,7 @@ static void probe_take_other_settings(void *context, struct client_answer *answe
 static void probe_take_users(void *context, struct client_answer *answer)
 {
     struct model_probe *probe = context;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     acl_users_write(answer->reply, &text);
     probe_keep_text(probe, &probe->node->users, text);
     probe_count_answer(probe, PERMISSION_USERS, answer);

@@ -3,7 +3,6 @@
 #ifndef CONSOLE_MODEL_PROBE_SETTINGS_H
 #define CONSOLE_MODEL_PROBE_SETTINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct model_probe;

@@ -50,7 +50,7 @@ static void probe_shard_keys_take(void *context, struct client_answer *answer)
     else if (answer->reply->integer > 0)
         count->missing -= answer->reply->integer;
     if (answer->result != CLIENT_ANSWERED)
-        count->primary = (struct node_id){ 0 }; /* so the next poll tries again */
+        count->primary = (struct node_id){}; /* so the next poll tries again */
     if (--count->waiting == 0 && count->missing > 0 && !probe_shard_keys_send_batch(probe))
         probe_shard_keys_set(probe, true);
     probe_count_answer(probe, PERMISSION_COUNT_KEYS, answer);
@@ -63,7 +63,7 @@ void probe_shard_keys_ask(struct model_probe *probe)
     struct probe_shard_keys *count = &probe->shard_keys;
     if (!node->has_view || !figures->replica || figures->link_up || figures->loading ||
         figures->keys <= 0 || model_node_has_databases(node)) {
-        count->primary = (struct node_id){ 0 };
+        count->primary = (struct node_id){};
         probe_shard_keys_set(probe, false);
         return;
     }

@@ -6,7 +6,6 @@
 
 #include "common/node_id.h"
 #include "common/slot.h"
-#include <stdbool.h>
 
 struct model_probe;
 

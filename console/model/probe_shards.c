@@ -26,7 +26,7 @@ void probe_shards_write(const redisReply *reply, struct buffer *out)
 {
     for (size_t s = 0; s < reply->elements; s++) {
         const redisReply *nodes = probe_shards_value(reply->element[s], "nodes");
-        struct node_id works = { 0 }, id;
+        struct node_id works = {}, id;
         bool failed;
         for (size_t i = 0; nodes != NULL && i < nodes->elements; i++)
             if (probe_shards_read_node(nodes->element[i], &id, &failed) && !failed)

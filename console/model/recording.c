@@ -314,7 +314,7 @@ static void recording_take(struct recording *recording, struct bytes bytes)
 struct recording *recording_load(const char *path, struct error *error)
 {
     FILE *file = fopen(path, "re");
-    struct buffer bytes = { 0 };
+    struct buffer bytes = {};
     struct recording *recording = NULL;
     size_t got = 1, magic = sizeof recording_magic - 1;
     if (file == NULL) {
@@ -394,7 +394,7 @@ static bool recording_unpack(
 {
     z_stream *stream = &reader->stream;
     struct bytes dictionary = recording_dictionary(&reader->texts, last);
-    struct buffer text = { 0 };
+    struct buffer text = {};
     buffer_reserve(&text, len + 1);
     inflateReset(stream);
     if (dictionary.len > 0)

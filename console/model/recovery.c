@@ -338,7 +338,7 @@ static enum recovery_copy recovery_copy_of(
 struct slot_set recovery_find_stray_slots(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
-    struct slot_set deleted = { { 0 } };
+    struct slot_set deleted = {};
     if (node->stray_count == 0 || !model_node_deletes_strays_if_promoted(node))
         return deleted;
     struct slot_set kept = model_view_slots(&node->view, &node->primary);

@@ -109,7 +109,7 @@ struct recovery_backup recovery_backup_describe(
     const struct model *model, const struct recovery_holder *holders, unsigned count)
 {
     struct recovery_backup backup = { "" };
-    struct buffer steps = { 0 };
+    struct buffer steps = {};
     for (enum recovery_place place = 0; place < RECOVERY_PLACES; place++)
         recovery_backup_add_step(&steps, model, holders, count, place);
     if (steps.len > 0)

@@ -14,7 +14,7 @@ struct refusal {
 
 static struct refusal refusals_read(const redisReply *entry)
 {
-    struct refusal refusal = { 0 };
+    struct refusal refusal = {};
     const struct {
         const char *name;
         struct bytes *value;
@@ -44,7 +44,7 @@ static bool refusals_is_from(const struct refusal *refusal, const char *ip)
  * user. A replica without a password sends none. */
 static bool refusals_is_login_of(const struct refusal *refusal, const struct model_node *replica)
 {
-    struct model_settings user = { 0 };
+    struct model_settings user = {};
     const struct model_settings *own = &replica->settings;
     if (!bytes_is(refusal->user, "default"))
         setting_keep(&user, bytes_of(setting_name(SETTING_PRIMARY_USER)), refusal->user);

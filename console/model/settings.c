@@ -197,12 +197,12 @@ bool setting_has(
     char usual[100];
     if (setting_usual_name(name, usual, sizeof usual))
         name = usual;
-    struct model_settings wanted = { 0 };
+    struct model_settings wanted = {};
     setting_keep(&wanted, bytes_of(name), bytes_of(value)); /* some are kept as checksums */
     for (unsigned s = 0; s < SETTING_COUNT; s++)
         if (wanted.known[s])
             return settings->known[s] && strcmp(settings->values[s], wanted.values[s]) == 0;
-    struct buffer line = { 0 };
+    struct buffer line = {};
     bool found = false;
     setting_write_other(&line, name, bytes_of(value));
     while (others.len > 0 && !found)

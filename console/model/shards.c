@@ -230,7 +230,7 @@ static bool shards_add_dissolved(
         known->items[known->count++] =
             (struct known_shard){ .number = old->number, .primary_index = primary };
         qsort(known->items, known->count, sizeof *known->items, shards_compare_numbers);
-        *old = (struct dissolved_shard){ 0 };
+        *old = (struct dissolved_shard){};
         return true;
     }
     return false;
@@ -493,7 +493,7 @@ static void shards_choose_restored(const struct model *model, struct model_known
     for (size_t i = 0; i < known->count; i++) {
         shards_follow_slot(model, known, &known->items[i]);
         if (!shards_is_ours(known, &known->items[i]))
-            known->items[i].absent = (struct node_id){ 0 };
+            known->items[i].absent = (struct node_id){};
     }
     shards_drop_empty(known);
     if (known->count > 0)

@@ -62,7 +62,7 @@ void slot_load_outdated(
     const struct model *model, int64_t max_age_ms, int64_t first_age_ms, struct slot_set *outdated)
 {
     int64_t now = client_now();
-    *outdated = (struct slot_set){ { 0 } };
+    *outdated = (struct slot_set){};
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         struct slot_load load = slot_load_of(model, s);
         bool first = load.cpu < 0;

@@ -92,7 +92,7 @@ static int *slots_find_claimers(const struct model *model, const bool *usable)
 static void slots_correct_denied(struct model *model, const bool *usable)
 {
     int *claimers = NULL;
-    struct slot_set confirmed = { { 0 } };
+    struct slot_set confirmed = {};
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_view_node *own =
             usable[i] ? model_view_own(&model->nodes[i]->view) : NULL;

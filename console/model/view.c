@@ -123,7 +123,7 @@ static bool view_cut_times(struct bytes line, struct buffer *text, int64_t *pong
 static void view_take_self(struct view_reader *reader, struct topology_node *node)
 {
     struct model_view *view = reader->view;
-    struct buffer line = { 0 };
+    struct buffer line = {};
     int64_t pong;
     memcpy(view->hostname, node->hostname, sizeof view->hostname);
     view->moves = node->moves;
@@ -132,7 +132,7 @@ static void view_take_self(struct view_reader *reader, struct topology_node *nod
     node->move_count = 0;
     node->flags &= ~(unsigned)NODE_MYSELF;
     if (node->flags & NODE_REPLICA)
-        node->slots = (struct slot_set){ { 0 } };
+        node->slots = (struct slot_set){};
     topology_write_node(&line, node, false);
     line.len--; /* its '\n' */
     view_cut_times(buffer_bytes(&line), &reader->text, &pong);
@@ -231,7 +231,7 @@ bool model_view_parse(struct bytes text, struct model_view *view, struct error *
 {
     struct view_reader reader = { .view = view };
     struct topology topology;
-    *view = (struct model_view){ 0 };
+    *view = (struct model_view){};
     bool ok = view_read_lines(&reader, text) && view_sort_lines(view, reader.self);
     buffer_free(&reader.text);
     if (ok && view->self < view->line_count)
@@ -250,7 +250,7 @@ void model_view_free(struct model_view *view)
         view_release_known(view->lines[i].node);
     free(view->lines);
     free(view->moves);
-    *view = (struct model_view){ 0 };
+    *view = (struct model_view){};
 }
 
 void model_view_even_times(struct bytes text, int64_t wall, struct buffer *out)
@@ -322,7 +322,7 @@ bool model_view_has_move(const struct model_view *view, unsigned slot)
 
 struct slot_set model_view_slots(const struct model_view *view, const struct node_id *id)
 {
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     const struct model_view_line *line = model_view_find(view, id, 0);
     for (size_t i = 0; line != NULL && i < line->node->range_count; i++)
         slot_set_add_range(&slots, line->node->ranges[i].first, line->node->ranges[i].last);

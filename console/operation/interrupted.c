@@ -164,7 +164,7 @@ bool interrupted_has_unconfirmed_keys(const struct model *model, const struct no
         const json_t *position =
             json_object_get(json_object_get(entries.items[i].state, "unconfirmed"), target->text);
         found = position != NULL &&
-                interrupted_trace(model, target->text, position, &(int){ 0 }) != ARRIVAL_SAFE;
+                interrupted_trace(model, target->text, position, &(int){}) != ARRIVAL_SAFE;
     }
     operation_file_free_all(&entries);
     return found;
@@ -179,7 +179,7 @@ void interrupted_read(const struct model *model, struct operation_entries *entri
         struct error error;
         bool is_of = operation_about_is_of(entry.about, model);
         bool is_over = is_of && !entry.running && operation_about_is_reached(entry.about, model) &&
-                       interrupted_trace_all(&entry, model, &(int){ 0 }) == ARRIVAL_SAFE;
+                       interrupted_trace_all(&entry, model, &(int){}) == ARRIVAL_SAFE;
         if (is_over)
             operation_file_remove(entry.number, &error);
         if (is_of && !is_over && !interrupted_is_undone(&entry, model)) {
@@ -285,7 +285,7 @@ void interrupted_forget_unsynced(const struct model *model, const struct node_id
 struct slot_set interrupted_find_arriving(const struct model *model, int primary)
 {
     struct operation_entries entries;
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     operation_file_read_all(&entries);
     for (size_t i = 0; i < entries.count; i++)
         if (!operation_about_is_reached(entries.items[i].about, model))
@@ -299,7 +299,7 @@ static bool interrupted_may_have_stranded(
     const struct operation_entry *entry, const struct model *model, int primary)
 {
     const char *outcome = json_string_value(json_object_get(entry->state, "outcome"));
-    struct slot_set arriving = { { 0 } };
+    struct slot_set arriving = {};
     bool is_unfinished = false;
     if (entry->running || strcmp(outcome, "cancelled") == 0 ||
         json_object_get(entry->state, "opens_slots") == NULL ||
@@ -345,7 +345,7 @@ static struct model_lost_target interrupted_lost_target_of(
 struct model_lost_target interrupted_find_lost_target(const struct model *model)
 {
     struct operation_entries entries;
-    struct model_lost_target target = { 0 };
+    struct model_lost_target target = {};
     operation_file_read_all(&entries);
     for (size_t i = 0; i < entries.count && target.operation == 0; i++)
         target = interrupted_lost_target_of(&entries.items[i], model);
@@ -423,7 +423,7 @@ bool interrupted_find_lost_keys(const struct model *model, struct error *warning
     operation_file_read_all(&entries);
     for (size_t i = 0; i < entries.count && !found; i++) {
         const struct operation_entry *entry = &entries.items[i];
-        found = interrupted_trace_all(entry, model, &(int){ 0 }) == ARRIVAL_LOST;
+        found = interrupted_trace_all(entry, model, &(int){}) == ARRIVAL_LOST;
         if (found || (!entry->running && operation_about_is_of(entry->about, model)))
             interrupted_may_have_lost_keys(entry, model, warning);
     }

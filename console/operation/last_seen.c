@@ -39,7 +39,7 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
             &offset, "slots", &slots, "first_slot", &first_slot, "saving", &saving) != 0 ||
         at <= 0 || at > wall || keys < 0 || expires < 0 || slots < 0 || saving < 0 ||
         saving > MODEL_SAVES_AOF)
-        return (struct model_last_seen){ 0 };
+        return (struct model_last_seen){};
     struct model_last_seen seen = { .wall = at,
         .keys = keys,
         .expires = expires,
@@ -367,7 +367,7 @@ static void last_seen_mark_nodes(struct model *model, const struct last_seen_los
         model->nodes[i]->has_sent_lost_keys = false;
     }
     model->move_loss[0] = '\0';
-    model->saved_loss = (struct model_event){ 0 };
+    model->saved_loss = (struct model_event){};
     for (unsigned i = 0; i < losses->count; i++) {
         const struct model_event *loss = &losses->events[i];
         int named = node_id_is_set(&loss->node) ? model_find_id(model, &loss->node) : MODEL_NOBODY;
@@ -433,7 +433,7 @@ static struct model_last_seen last_seen_parse_former(
     struct node_id id;
     if (!json_equal(cluster, json_object_get(entry, "cluster")) ||
         !node_id_parse(bytes_of(key), &id) || model_find_id(model, &id) != MODEL_NOBODY)
-        return (struct model_last_seen){ 0 };
+        return (struct model_last_seen){};
     return last_seen_parse(json_object_get(entry, "seen"), client_wall_clock());
 }
 
@@ -464,7 +464,7 @@ static void last_seen_recall(json_t *all, struct model *model)
         entry = json_object_get(all, model->nodes[i]->id.text);
         model->nodes[i]->last_seen =
             last_seen_parse(json_object_get(entry, "seen"), client_wall_clock());
-        model->nodes[i]->predecessor = (struct model_last_seen){ 0 };
+        model->nodes[i]->predecessor = (struct model_last_seen){};
     }
     json_object_foreach(all, key, entry)
     {

@@ -3,7 +3,6 @@
 #ifndef CONSOLE_OPERATION_LAST_SEEN_H
 #define CONSOLE_OPERATION_LAST_SEEN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct error;

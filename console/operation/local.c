@@ -369,7 +369,7 @@ static bool local_prepare(
     if (!local_check_foreign_files(dir, port, error) || !local_path(dir, port, "", path, error) ||
         !local_make_folder(path, error) || !local_real_folder(dir, port, folder, error))
         return false;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     local_write_settings(client, port, &text);
     bool written = local_path(dir, port, "node.conf", path, error) &&
                    local_write_file_once(path, &text, error);

@@ -5,7 +5,6 @@
 
 #include "common/error.h"
 #include "console/client/client.h"
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

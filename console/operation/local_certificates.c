@@ -33,7 +33,7 @@ bool local_certificates_find(const char *dir, struct tls_options *options)
 
 static bool local_certificates_extend(X509 *certificate, X509 *issuer, int nid, const char *value)
 {
-    X509V3_CTX context = { 0 };
+    X509V3_CTX context = {};
     X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
     X509_EXTENSION *extension = X509V3_EXT_conf_nid(NULL, &context, nid, value);
     bool added = extension != NULL && X509_add_ext(certificate, extension, -1);

@@ -10,8 +10,6 @@
 #ifndef CONSOLE_OPERATION_MEMBERS_H
 #define CONSOLE_OPERATION_MEMBERS_H
 
-#include <stdbool.h>
-
 struct members_search;
 struct model;
 struct node_id;

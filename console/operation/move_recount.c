@@ -372,7 +372,7 @@ static enum move_verdict move_recount_judge(const struct move_recount *recount, 
 static struct move_shortfall move_recount_compare_all(const struct move_recount *recount)
 {
     const struct model *model = recount->model;
-    struct move_shortfall shortfall = { 0 };
+    struct move_shortfall shortfall = {};
     int64_t *strays = memory_alloc_zeroed(SLOT_COUNT, sizeof *strays);
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
@@ -505,7 +505,7 @@ static void move_recount_on_keys(void *context, unsigned failed)
     struct move_recount *recount = context;
     const struct model *model = recount->model;
     recount->count = NULL;
-    recount->shortfall = (struct move_shortfall){ 0 };
+    recount->shortfall = (struct move_shortfall){};
     recount->asked = 0;
     memcpy(recount->slot_keys, model->slot_keys, sizeof recount->slot_keys);
     for (unsigned s = 0; failed == 0 && s < SLOT_COUNT; s++) {
@@ -527,7 +527,7 @@ static void move_recount_on_keys(void *context, unsigned failed)
 
 static void move_recount_count(struct move_recount *recount)
 {
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     if (move_recount_has_source(recount))
         move_recount_leave_out_staying(recount);
     if (recount->source.may_evict && !recount->record.may_evict) {

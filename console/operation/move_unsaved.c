@@ -41,7 +41,7 @@ void move_unsaved_update(struct model *model)
     struct move_record *record = memory_alloc(sizeof *record);
     struct move_record_file *file;
     for (size_t i = 0; i < model->node_count; i++)
-        model->nodes[i]->unsaved_move = (struct model_move){ 0 };
+        model->nodes[i]->unsaved_move = (struct model_move){};
     while ((file = move_record_open_next(model, false, cursor, record)) != NULL) {
         int target = model_find_id(model, &record->ids[MOVE_TARGET]);
         if (target != MODEL_NOBODY && finding_has_figures(model->nodes[target])) {

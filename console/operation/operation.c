@@ -89,8 +89,7 @@ static void operation_take_figures(struct operation *operation)
 static bool operation_has_old_sizes(const struct operation *operation)
 {
     const struct model *model = operation->options.model;
-    for (struct plan_build_move move = { 0 };
-        plan_build_next_move(&operation->plan, model, &move);) {
+    for (struct plan_build_move move = {}; plan_build_next_move(&operation->plan, model, &move);) {
         const struct model_node *target = model->nodes[move.to];
         if (move.step->left_behind ||
             capacity_find_room(target, target->figures.memory_max, true) != CAPACITY_EVICTS)

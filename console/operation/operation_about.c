@@ -101,8 +101,8 @@ static json_t *operation_about_kept_slots(const struct plan *plan, const struct 
 static void operation_about_add_work(json_t *about, const struct plan *plan)
 {
     json_t *changes = json_array(), *uses = json_array(), *nodes = json_object();
-    struct slot_set slots = { { 0 } };
-    struct buffer ranges = { 0 };
+    struct slot_set slots = {};
+    struct buffer ranges = {};
     for (size_t i = 0; i < plan->step_count; i++) {
         const struct plan_step *step = &plan->steps[i];
         operation_about_add_node(
@@ -132,7 +132,7 @@ static void operation_about_add_work(json_t *about, const struct plan *plan)
 static json_t *operation_about_reshard(
     const struct plan *plan, int to, const struct slot_set *slots, bool may_evict)
 {
-    struct buffer line = { 0 };
+    struct buffer line = {};
     buffer_printf(&line, "reshard --to %s --range ", plan->nodes[to].id.text);
     format_ranges(slots, 0, &line);
     buffer_append_text(&line, may_evict ? " --accept-loss" : "");
@@ -144,7 +144,7 @@ static json_t *operation_about_return_replica(const struct plan *plan)
 {
     const struct plan_step *meet = plan_find_step(plan, PLAN_MEET);
     char address[ADDRESS_TEXT_MAX];
-    struct buffer line = { 0 };
+    struct buffer line = {};
     address_format(address, &plan->nodes[meet->node].address);
     buffer_printf(&line, "add %s --to %s", address, plan->nodes[meet->peer].id.text);
     return operation_about_buffer(&line);
@@ -192,7 +192,7 @@ static json_t *operation_about_moves(const struct plan *plan)
 static json_t *operation_about_continue(const struct plan *plan)
 {
     json_t *lines = json_array();
-    struct buffer line = { 0 };
+    struct buffer line = {};
     if (plan->kind == PLAN_REBALANCE)
         json_array_append_new(lines, json_string("fix slots-open"));
     if (plan->kind == PLAN_REPAIR && plan_find_step(plan, PLAN_RESET) != NULL)
@@ -232,7 +232,7 @@ static json_t *operation_about_back(const struct plan *plan)
         operation_about_return_slots(plan, i, lines);
     for (size_t i = 0; i < plan->step_count; i++) {
         const struct plan_step *step = &plan->steps[i];
-        struct buffer line = { 0 };
+        struct buffer line = {};
         if (step->kind == PLAN_FAILOVER_STEP) {
             buffer_printf(&line, "failover %s", plan->nodes[step->peer].id.text);
         } else if (step->kind == PLAN_MEET && plan->kind == PLAN_ADD) {
@@ -342,7 +342,7 @@ static bool operation_about_is_list(const json_t *list)
 bool operation_about_is_valid(const json_t *about)
 {
     static const char *const lists[] = { "continue", "back", "changes", "uses" };
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     struct error error;
     bool valid = json_integer_value(json_object_get(about, "version")) == VERSION &&
                  json_is_string(json_object_get(about, "operation")) &&
@@ -358,11 +358,11 @@ bool operation_about_is_valid(const json_t *about)
 
 struct slot_set operation_about_slots(const json_t *object)
 {
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     struct error error;
     const char *ranges = json_string_value(json_object_get(object, "slots"));
     if (ranges != NULL && ranges[0] != '\0' && !slot_set_parse(bytes_of(ranges), &slots, &error))
-        slots = (struct slot_set){ { 0 } };
+        slots = (struct slot_set){};
     return slots;
 }
 

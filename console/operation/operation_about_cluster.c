@@ -296,7 +296,7 @@ static bool operation_about_returns_open_slot(const char *line, const struct mod
 {
     static const char option[] = " --range ";
     const char *ranges = strstr(line, option);
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     struct error error;
     if (ranges == NULL || !slot_set_parse(bytes_of(ranges + strlen(option)), &slots, &error))
         return false;

@@ -264,7 +264,7 @@ static void operation_file_try_reading_all(struct operation_entries *entries)
 {
     struct error error;
     char path[PATH_MAX];
-    *entries = (struct operation_entries){ 0 };
+    *entries = (struct operation_entries){};
     if (!state_file_path("operations", path, sizeof path, &error) ||
         (access(path, F_OK) != 0 && errno != EIO && errno != ENOMEM))
         return;
@@ -288,7 +288,7 @@ void operation_file_read_all(struct operation_entries *entries)
 
 void operation_file_set_damaged_aside(struct error *told)
 {
-    struct operation_entries entries = { 0 };
+    struct operation_entries entries = {};
     struct error error;
     told->text[0] = '\0';
     int folder = operation_file_enter_folder(&error);
@@ -309,7 +309,7 @@ void operation_file_free_all(struct operation_entries *entries)
         json_decref(entries->items[i].state);
     }
     free(entries->items);
-    *entries = (struct operation_entries){ 0 };
+    *entries = (struct operation_entries){};
 }
 
 /* --- writing --- */
@@ -452,7 +452,7 @@ static bool operation_file_write(int folder, unsigned number, const json_t *abou
 enum operation_file_result operation_file_create(
     json_t *about, struct operation_file **file, struct error *damaged, struct error *error)
 {
-    struct operation_entries entries = { 0 };
+    struct operation_entries entries = {};
     damaged->text[0] = '\0';
     int folder = operation_file_open_folder(true, error);
     enum operation_file_result result =
@@ -499,7 +499,7 @@ bool operation_file_note_others(struct plan *plan)
 enum operation_file_result operation_file_take(
     unsigned number, struct operation_file **file, struct error *error)
 {
-    struct operation_entry entry = { 0 };
+    struct operation_entry entry = {};
     enum operation_file_result result = OPERATION_FILE_FAILED;
     off_t state_at;
     int folder = operation_file_enter_folder(error);

@@ -17,7 +17,7 @@ void plan_free(struct plan *plan)
         free(plan->steps[i].slots);
     free(plan->steps);
     free(plan->nodes);
-    *plan = (struct plan){ 0 };
+    *plan = (struct plan){};
 }
 
 void plan_copy(struct plan *to, const struct plan *from)
@@ -34,7 +34,7 @@ void plan_copy(struct plan *to, const struct plan *from)
 
 void plan_moved_slots(const struct plan *plan, struct slot_set *slots)
 {
-    *slots = (struct slot_set){ { 0 } };
+    *slots = (struct slot_set){};
     for (size_t i = 0; i < plan->step_count; i++)
         if (plan->steps[i].kind == PLAN_MOVE)
             slot_set_add_all(slots, plan->steps[i].slots);
@@ -42,7 +42,7 @@ void plan_moved_slots(const struct plan *plan, struct slot_set *slots)
 
 struct slot_set plan_named_slots(const struct plan *plan)
 {
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     for (size_t i = 0; i < plan->step_count; i++)
         if (plan->steps[i].slots != NULL)
             slot_set_add_all(&slots, plan->steps[i].slots);
@@ -66,7 +66,7 @@ bool plan_moves_keys_of(const struct plan *plan, int node)
 
 struct slot_set plan_leaving_slots(const struct plan *plan, int node)
 {
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     for (size_t i = 0; i < plan->step_count; i++) {
         const struct plan_step *step = &plan->steps[i];
         if (step->kind == PLAN_MOVE && step->peer == node && !step->left_behind)

@@ -168,7 +168,7 @@ static bool plan_add_check_imports(
 /* ACL users are not replicated. */
 static void plan_add_note_users(struct plan *plan, const struct model *model, int node, int member)
 {
-    struct buffer names = { 0 };
+    struct buffer names = {};
     acl_users_write_missing(buffer_bytes(&model->nodes[member]->users),
         buffer_bytes(&model->nodes[node]->users), &names);
     if (names.len > 0)

@@ -395,7 +395,7 @@ enum { PLAN_BUILD_MOVE_BYTES = 640 * 1024 };
 /* Whether the plan takes keys from this node, and the move itself may make it evict others. */
 static bool plan_build_is_full_source(const struct plan *plan, const struct model *model, int node)
 {
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
+    for (struct plan_build_move move = {}; plan_build_next_move(plan, model, &move);)
         if (move.step->peer == node && move.from != MODEL_NOBODY)
             return capacity_find_room(model->nodes[move.from], PLAN_BUILD_MOVE_BYTES, false) ==
                    CAPACITY_EVICTS;
@@ -408,7 +408,7 @@ static bool plan_build_may_overfill(const struct plan *plan, const struct model 
 {
     int64_t bytes = 0;
     bool expiring = false;
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
+    for (struct plan_build_move move = {}; plan_build_next_move(plan, model, &move);) {
         if (move.to != target || move.from == MODEL_NOBODY)
             continue;
         bytes += MIN(model->nodes[move.from]->figures.dataset, INT64_MAX / 4 - bytes);
@@ -424,7 +424,7 @@ void plan_slots_to_measure(
     const struct plan *plan, const struct model *model, struct slot_set *slots)
 {
     plan_moved_slots(plan, slots);
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
+    for (struct plan_build_move move = {}; plan_build_next_move(plan, model, &move);)
         if (move.from != MODEL_NOBODY && move.to != MODEL_NOBODY &&
             plan_build_may_overfill(plan, model, move.to))
             slot_set_add_all(slots, &model->nodes[move.from]->slots);
@@ -473,7 +473,7 @@ static struct capacity_arrival plan_build_find_arrival(const struct plan *plan,
 {
     struct capacity_arrival arrival = { .reserve = PLAN_BUILD_MOVE_BYTES };
     int64_t overhead = capacity_slot_overhead(holder), largest = 0;
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
+    for (struct plan_build_move move = {}; plan_build_next_move(plan, model, &move);) {
         if (move.step->node != target || move.from == MODEL_NOBODY ||
             (only != NULL && move.step != only))
             continue;
@@ -605,12 +605,12 @@ static void plan_build_update_figures(struct plan *plan, const struct model *mod
 
 bool plan_update_figures(struct plan *plan, const struct model *model)
 {
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
+    for (struct plan_build_move move = {}; plan_build_next_move(plan, model, &move);)
         if (move.from == MODEL_NOBODY || move.to == MODEL_NOBODY)
             return false;
     bool is_average = false;
     plan_build_update_figures(plan, model);
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
+    for (struct plan_build_move move = {}; plan_build_next_move(plan, model, &move);)
         is_average |= move.step->is_average && model->nodes[move.from]->figures.keys > 0;
     if (is_average)
         plan_note(plan,

@@ -166,7 +166,7 @@ static void plan_rebalance_note_large_slots(
         double share = sum * balance->nodes[owner].weight / weights;
         if ((double)balance->loads[s] <= share || count++ >= NOTED)
             continue;
-        struct buffer text = { 0 };
+        struct buffer text = {};
         plan_text_write_load(plan, balance->loads[s], &text);
         buffer_append_text(&text, ", more than a node's share of ");
         plan_text_write_load(plan, (int64_t)share, &text);

@@ -43,7 +43,7 @@ static int plan_rejoin_find_primary(const struct rejoin *rejoin)
 {
     const struct model *model = rejoin->model;
     const struct model_node *old = model->nodes[rejoin->old];
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     int known = plan_primary_of(model, rejoin->old);
     if (known != MODEL_NOBODY) /* one without slots may have been replaced */
         slots = model_view_slots(rejoin->view, &model->nodes[known]->id);

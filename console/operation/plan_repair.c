@@ -35,7 +35,7 @@ bool plan_repair_accepts_eviction(const struct repair *repair)
 
 static struct slot_set plan_repair_moved_slots(const struct plan *plan)
 {
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     for (size_t i = 0; i < plan->step_count; i++)
         if (plan->steps[i].kind == PLAN_MOVE)
             slot_set_add_all(&slots, plan->steps[i].slots);
@@ -47,7 +47,7 @@ void plan_repair_advise_on_eviction(const struct plan *plan, struct error *why)
     enum { LIST_MAX = 150 }; /* a list that is cut off would name other slots */
     struct error reason = *why;
     struct slot_set slots = plan_repair_moved_slots(plan);
-    struct buffer accepted = { 0 };
+    struct buffer accepted = {};
     if (plan->replace) {
         buffer_append_char(&accepted, ',');
         format_ranges(&slots, 0, &accepted);
@@ -134,7 +134,7 @@ static bool plan_repair_make(const struct repair *repair)
     return true;
 }
 
-static const struct plan_loss plan_repair_no_loss = { 0 };
+static const struct plan_loss plan_repair_no_loss = {};
 
 /* Keeps only the slots that the user has named, if there are any. */
 static void plan_repair_narrow(struct slot_set *slots, const struct slot_set *named)

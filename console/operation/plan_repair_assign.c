@@ -327,7 +327,7 @@ static bool plan_repair_knows_owners(const struct repair *repair)
 static bool plan_repair_choose_owners(const struct repair *repair, const struct shares *shares)
 {
     const struct model *model = repair->model;
-    struct slot_set others = { { 0 } };
+    struct slot_set others = {};
     int *holders = plan_repair_find_owners(repair);
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         int owner = holders[s];
@@ -398,7 +398,7 @@ static void plan_repair_tell_importers(
     const struct model *model = repair->model;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        struct slot_set set = { { 0 } };
+        struct slot_set set = {};
         if (i == owner || node->replica || model_node_is_lost(node))
             continue;
         for (size_t m = 0; m < node->view.move_count; m++) {

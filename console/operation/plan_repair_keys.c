@@ -176,7 +176,7 @@ bool plan_repair_move_keys(const struct repair *repair)
     if (is_old && !plan_repair_may_merge(repair))
         return false;
     for (int to = 0; to < (int)model->node_count; to++) {
-        struct slot_set set = { { 0 } };
+        struct slot_set set = {};
         for (unsigned s = 0; s < SLOT_COUNT; s++)
             if (slot_set_has(finding->slots, s) && model->slots[s].owner == to)
                 slot_set_add(&set, s);
@@ -219,7 +219,7 @@ bool plan_repair_reveal_keys(const struct repair *repair)
         return error_set(repair->error,
             "%s can locate these keys only if it knows another primary: add one first",
             repair->finding->name);
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         const struct model_slot *slot = &model->slots[s];
         bool is_unowned = slot->owner == MODEL_NOBODY || slot->denied;

@@ -57,7 +57,7 @@ static void plan_repair_give_slots(const struct repair *repair, int from,
         if (i == from || !plan_repair_can_take(model->nodes[i]) || lacks <= 0)
             continue;
         unsigned part = (unsigned)lround(count * fmin(lacks / lacking, 1));
-        struct slot_set given = { { 0 } };
+        struct slot_set given = {};
         for (unsigned taken = 0; taken < part && slot < SLOT_COUNT; slot++) {
             if (slot_set_has(slots, slot)) {
                 slot_set_add(&given, slot);

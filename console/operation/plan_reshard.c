@@ -195,7 +195,7 @@ static void plan_reshard_add_rollbacks(struct reshard *reshard, struct plan *pla
     const struct model *model = reshard->model;
     char name[64];
     for (int owner = 0; owner < (int)model->node_count; owner++) {
-        struct slot_set slots = { { 0 } };
+        struct slot_set slots = {};
         unsigned first = 0, last;
         for (unsigned s = 0; s < SLOT_COUNT; s++)
             if (slot_set_has(&reshard->stranded, s) && model->slots[s].owner == owner)
@@ -232,7 +232,7 @@ static void plan_reshard_add_moves(
     const struct model *model, int to, const struct slot_set *set, bool resumed, struct plan *plan)
 {
     for (int source = 0; source < (int)model->node_count; source++) {
-        struct slot_set slots = { { 0 } };
+        struct slot_set slots = {};
         for (unsigned s = 0; s < SLOT_COUNT; s++)
             if (slot_set_has(set, s) && plan_reshard_source_of(model, to, s) == source &&
                 source != to)
@@ -248,7 +248,7 @@ static void plan_reshard_add_detours(struct reshard *reshard, struct plan *plan)
 {
     const struct model *model = reshard->model;
     for (int target = 0; target < (int)model->node_count; target++) {
-        struct slot_set slots = { { 0 } };
+        struct slot_set slots = {};
         for (unsigned s = 0; s < SLOT_COUNT; s++)
             if (slot_set_has(&reshard->detoured, s) && open_slots_target(model, s) == target)
                 slot_set_add(&slots, s);
@@ -356,7 +356,7 @@ static void plan_reshard_write_summary(const struct plan *plan, struct buffer *o
 
 static void plan_reshard_write_command(const struct plan *plan, struct buffer *out)
 {
-    struct slot_set all = { { 0 } };
+    struct slot_set all = {};
     for (size_t i = 0; i < plan->step_count; i++)
         if (plan->steps[i].slots != NULL)
             slot_set_add_all(&all, plan->steps[i].slots);

@@ -51,7 +51,7 @@ static void plan_risks_note_json_of_emptied(
 /* Only a scan of all keys would tell whether these slots have documents, so this is no error. */
 static void plan_risks_note_json(struct plan *plan, const struct model *model)
 {
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
+    for (struct plan_build_move move = {}; plan_build_next_move(plan, model, &move);) {
         int to = move.to, from = move.from;
         if (plan->nodes[move.step->peer].slots_after == 0)
             plan_risks_note_json_of_emptied(plan, model, from, to);
@@ -180,7 +180,7 @@ static void plan_risks_note_replicas(struct plan *plan, const struct model *mode
 void plan_risks_note_formats(struct plan *plan, const struct model *model)
 {
     plan_risks_note_json(plan, model);
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
+    for (struct plan_build_move move = {}; plan_build_next_move(plan, model, &move);) {
         plan_risks_note_unsaved(plan, model, move.to, move.from);
         plan_risks_note_snapshot(plan, model, &move);
         plan_risks_note_older_target(plan, model, move.to, move.from);
@@ -253,7 +253,7 @@ static bool plan_risks_can_follow(
     struct plan *plan, const struct model *model, int index, int to, struct error *why)
 {
     const struct model_node *node = model->nodes[index], *target = model->nodes[to];
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
+    for (struct plan_build_move move = {}; plan_build_next_move(plan, model, &move);) {
         if (move.to != to)
             continue;
         int holder = capacity_lacks_database(node, target) ? to : move.from;
@@ -434,7 +434,7 @@ static bool plan_risks_has_strays(
     struct plan *plan, const struct model *model, int index, const struct slot_set *slots)
 {
     const struct model_node *node = model->nodes[index];
-    struct slot_set arriving = { { 0 } };
+    struct slot_set arriving = {};
     if (node->stray_count > 0)
         arriving = interrupted_find_arriving(model, index);
     for (size_t k = 0; k < node->stray_count; k++) {
@@ -482,7 +482,7 @@ bool plan_risks_needs_count(const struct plan *plan, const struct model_node *no
 bool plan_risks_recheck_targets(struct plan *plan, const struct model *model, struct error *error)
 {
     size_t shown = strlen(plan->notes); /* a warning that is added now would go unread */
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);)
+    for (struct plan_build_move move = {}; plan_build_next_move(plan, model, &move);)
         if (!move.step->resumed && move.to != MODEL_NOBODY &&
             (!plan_risks_check_leftovers(model, move.to, NULL, error) ||
                 !plan_risks_check_target(plan, model, &move, error)))
@@ -526,7 +526,7 @@ static void plan_risks_note_losses(struct plan *plan, const struct model *model)
 bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct error *error)
 {
     plan_risks_note_losses(plan, model);
-    for (struct plan_build_move move = { 0 }; plan_build_next_move(plan, model, &move);) {
+    for (struct plan_build_move move = {}; plan_build_next_move(plan, model, &move);) {
         int to = move.to, from = move.from;
         struct slot_set leaving = plan_leaving_slots(plan, move.step->peer);
         struct guard_request request = { GUARD_MOVE, to, from, .leaving = &leaving };

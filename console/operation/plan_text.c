@@ -245,7 +245,7 @@ static json_t *plan_text_buffer_to_json(struct buffer *text)
 static json_t *plan_text_step_to_json(const struct plan *plan, size_t index)
 {
     const struct plan_step *step = &plan->steps[index];
-    struct buffer text = { 0 }, ranges = { 0 };
+    struct buffer text = {}, ranges = {};
     json_t *object = json_pack("{s:s}", "step", plan_text_steps[step->kind].name);
     if (step->node != PLAN_NO_NODE)
         json_object_set_new(object, "node", json_string(plan->nodes[step->node].id.text));
@@ -294,7 +294,7 @@ json_t *plan_to_json(const struct plan *plan)
         json_array_append_new(nodes, plan_text_node_to_json(plan, &plan->nodes[i]));
     for (size_t i = 0; i < plan->step_count; i++)
         json_array_append_new(steps, plan_text_step_to_json(plan, i));
-    struct buffer summary = { 0 }, command = { 0 };
+    struct buffer summary = {}, command = {};
     plan_write_summary(plan, &summary);
     plan_write_command(plan, &command);
     return json_pack("{s:s,s:o,s:o,s:o,s:o,s:s,s:s*}", "operation",

@@ -139,7 +139,7 @@ static void step_report(
 
 void step_announce(struct operation *operation)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     plan_write_step(&operation->plan, operation->step, &text);
     buffer_terminate(&text);
     step_report(operation, OPERATION_STEP, text.data);
@@ -259,7 +259,7 @@ struct client_command step_command_line(const struct operation *operation, int n
 void step_write_resume(struct operation *operation, int node)
 {
     const struct operation_file *file = step_file(operation);
-    struct buffer command = { 0 };
+    struct buffer command = {};
     buffer_printf(&command, "%s ", step_command_line(operation, node).text);
     size_t start = command.len;
     /* fix finds out what is left of a repair, but half of a swap is enough to end one-host. */
@@ -354,7 +354,7 @@ void step_end_succeeded(struct operation *operation)
             slots == 1 ? "" : "s", with, age.text, step_describe_refill(operation).text, lost,
             noticed);
     } else {
-        struct buffer summary = { 0 };
+        struct buffer summary = {};
         plan_write_summary(&operation->plan, &summary);
         step_end(operation, OPERATION_SUCCEEDED, "%.*s: done in %s%s%s%s",
             (int)(summary.len < 400 ? summary.len : 400), summary.data, age.text, lost, noticed,

@@ -47,7 +47,7 @@ static void step_claim_send(
 static void step_claim_report_loss(struct operation *operation)
 {
     struct plan *plan = &operation->plan;
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     if (plan->abandoned_keys <= 0)
         return;
     for (size_t i = 0; i < plan->step_count; i++)

@@ -41,7 +41,7 @@ static void step_failover_order(struct operation *operation);
 void step_failover_fail(struct operation *operation, const char *why)
 {
     const struct plan_step *step = &operation->plan.steps[0];
-    struct buffer command = { 0 };
+    struct buffer command = {};
     plan_write_command(&operation->plan, &command);
     snprintf(operation->report.state, sizeof operation->report.state, "%s is still a replica of %s",
         step_node_name(operation, step->node), step_node_name(operation, step->peer));
@@ -267,7 +267,7 @@ static bool step_failover_read_slots(const struct operation *operation, const re
     struct bytes text;
     struct model_view view;
     struct error error;
-    *slots = (struct slot_set){ { 0 } };
+    *slots = (struct slot_set){};
     if (!reply_text(reply, &text) || !model_view_parse(text, &view, &error))
         return false;
     const struct model_view_line *line = model_view_find(&view, primary, 0);

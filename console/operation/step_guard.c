@@ -115,7 +115,7 @@ static bool step_guard_permits(
 
 void step_guard_refuse(struct operation *operation, const char *why)
 {
-    struct buffer step = { 0 };
+    struct buffer step = {};
     plan_write_step(&operation->plan, operation->step, &step);
     text_print(operation->report.state, sizeof operation->report.state,
         "%zu of %zu steps are done; stopped before: %.*s", operation->step,

@@ -69,7 +69,7 @@ static void step_conflict_name_key(struct moving_slot *slot)
     struct operation *operation = slot->operation;
     struct step_move *move = operation->move;
     struct bytes key = step_conflict_key(slot);
-    struct buffer name = { 0 };
+    struct buffer name = {};
     struct format text;
     const char *database = format_in_database(&text, slot->database);
     slot->conflicts++;
@@ -357,7 +357,7 @@ static void step_conflict_on_source_members(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {
     struct moving_slot *slot = context;
-    struct buffer members = { 0 };
+    struct buffer members = {};
     bool same = step_conflict_write_contents(reply, slot->listing, &members) &&
                 bytes_equal(buffer_bytes(&members), buffer_bytes(&slot->value));
     buffer_free(&members);

@@ -244,8 +244,7 @@ static void step_count_on_info(
     struct move_stats *stats = context;
     struct bytes info;
     bool is_known = error == NULL && reply_text(reply, &info);
-    *stats =
-        is_known ? move_record_parse_stats(info, end == MOVE_SOURCE) : (struct move_stats){ 0 };
+    *stats = is_known ? move_record_parse_stats(info, end == MOVE_SOURCE) : (struct move_stats){};
     step_count_check_run_id(operation, node, bytes_of(stats->run_id));
     if (!count->begun) /* otherwise all slots have moved */
         step_roles_check_run_id(operation, node, bytes_of(stats->run_id));
@@ -403,7 +402,7 @@ static void step_count_elsewhere(struct operation *operation)
         .context = operation };
     if (move->count.shortfall.is_disowned)
         source.disowned = move->count.shortfall.slots;
-    move->count.shortfall = (struct move_shortfall){ 0 };
+    move->count.shortfall = (struct move_shortfall){};
     move->count.is_given_up = true;
     move->recount = move_recount_start_source(operation->options.model, &source);
 }
@@ -480,7 +479,7 @@ bool step_count_is_done(struct operation *operation)
         return true;
     if (!count->begun) {
         count->begun = true;
-        count->shortfall = (struct move_shortfall){ 0 };
+        count->shortfall = (struct move_shortfall){};
         step_count_ask(operation);
     }
     return false;

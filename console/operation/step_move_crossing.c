@@ -445,7 +445,7 @@ static void step_crossing_on_clients(
     step_crossing_note_error(operation, node, reply, error);
     bool is_nameless = !client_gives_names(operation->client);
     if (error != NULL || !reply_text(reply, &list))
-        list = (struct bytes){ 0 };
+        list = (struct bytes){};
     if (list.len == 0 || is_nameless) {
         /* The user may not see the list, or can't tell the connections of slotctl from others. */
         if (crossing->open[end])
@@ -557,7 +557,7 @@ static void step_crossing_find_diverted(struct operation *operation, const struc
 {
     struct step_move *move = operation->move;
     const struct node_id *target = &operation->plan.nodes[move->target].id;
-    struct slot_set diverted = { { 0 } }, unopened = move->left;
+    struct slot_set diverted = {}, unopened = move->left;
     for (size_t i = 0; i < MOVE_SLOTS; i++)
         if (move->slots[i].busy && !move->slots[i].opened)
             slot_set_add(&unopened, move->slots[i].number);
@@ -600,7 +600,7 @@ static void step_crossing_on_nodes(
     struct move_crossing *crossing = &operation->move->crossing;
     enum crossing_end end = step_crossing_end_of(operation, node);
     struct bytes text;
-    struct model_view view = { 0 };
+    struct model_view view = {};
     struct error wrong;
     step_crossing_note_error(operation, node, reply, error);
     crossing->open[end] = false;

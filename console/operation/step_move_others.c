@@ -97,7 +97,7 @@ void step_move_give_up_name(struct operation *operation)
 void step_move_repeat_name(struct operation *operation)
 {
     struct step_move *move = operation->move;
-    struct buffer name = { 0 };
+    struct buffer name = {};
     int64_t age = llabs(client_wall_clock() - move->named_at);
     if (step_move_has_lost_name(operation) || (move->named_at != 0 && age > 2 * REPEAT_MS)) {
         step_crossing_invalidate(&move->crossing);
@@ -119,7 +119,7 @@ void step_move_repeat_name(struct operation *operation)
 
 void step_move_hide_name(struct operation *operation)
 {
-    const struct buffer none = { 0 };
+    const struct buffer none = {};
     operation->move->named_at = 0;
     step_others_set_name(operation, operation->move->source, &none);
     step_others_set_name(operation, operation->move->target, &none);
@@ -162,7 +162,7 @@ static struct bytes step_others_role(const struct other *other)
     const char *colon =
         other->name.len > 0 ? memrchr(other->name.data, ':', other->name.len) : NULL;
     if (colon == NULL || !bytes_start_with(other->name, BYTES("slotctl:")))
-        return (struct bytes){ 0 };
+        return (struct bytes){};
     return (struct bytes){ colon + 1, (size_t)(other->name.data + other->name.len - colon - 1) };
 }
 
@@ -170,7 +170,7 @@ bool step_others_gives(const struct other *other, struct slot_set *slots)
 {
     struct error error;
     struct bytes role = step_others_role(other);
-    *slots = (struct slot_set){ { 0 } };
+    *slots = (struct slot_set){};
     return role.len > 0 && other->idle < SILENT_S && slot_set_parse(role, slots, &error);
 }
 
@@ -191,7 +191,7 @@ bool step_others_resets(const struct other *other)
 
 static bool step_others_is_own(const struct other *other)
 {
-    struct buffer own = { 0 };
+    struct buffer own = {};
     step_others_write_own_name(&own);
     bool is_own = bytes_start_with(other->name, buffer_bytes(&own));
     buffer_free(&own);

@@ -58,7 +58,7 @@ static struct finding_text step_parts_describe_unreached(
     const struct operation *operation, const char *otherwise)
 {
     struct finding_text text;
-    struct slot_set open = { 0 };
+    struct slot_set open = {};
     for (size_t i = operation->step; i < operation->plan.step_count; i++) {
         const struct plan_step *step = &operation->plan.steps[i];
         if (!step->resumed && !step->left_behind)
@@ -81,7 +81,7 @@ static struct finding_text step_parts_describe_unreached(
 static void step_parts_write_state(struct operation *operation)
 {
     const struct step_parts *parts = operation->parts;
-    struct buffer open = { 0 }, half = { 0 };
+    struct buffer open = {}, half = {};
     for (size_t i = 0; i < parts->count; i++) {
         const struct step_move *move = parts->list[i]->move;
         const char *source = step_node_name(operation, move->source);
@@ -172,7 +172,7 @@ static void step_parts_end_failed(struct operation *operation, const struct oper
 static void step_parts_end_cancelled(struct operation *operation, const char *restart)
 {
     const struct step_parts *parts = operation->parts;
-    struct slot_set finished = { 0 }, rolled_back = { 0 };
+    struct slot_set finished = {}, rolled_back = {};
     char finished_text[160] = "", back_text[160] = "";
     for (size_t i = 0; i < parts->count; i++) {
         slot_set_add_all(&finished, &parts->list[i]->move->finished);

@@ -42,7 +42,7 @@ static void step_roll_back_ask(
 static void step_roll_back_fail_at_holder(struct operation *operation, int node, long long count)
 {
     const struct plan_node *holder = &operation->plan.nodes[node];
-    struct buffer ranges = { 0 };
+    struct buffer ranges = {};
     step_roll_back_fail(operation, node, "COUNTKEYSINSLOT", "it has keys");
     format_ranges(step_current(operation)->slots, 0, &ranges);
     if (ranges.len < sizeof operation->report.resume - 200) {

@@ -21,7 +21,7 @@
 void step_setup_fail(struct operation *operation, int node, const char *error)
 {
     const struct plan *plan = &operation->plan;
-    struct buffer step = { 0 };
+    struct buffer step = {};
     int last = (int)plan->node_count - 1;
     snprintf(operation->report.state, sizeof operation->report.state, "%s%zu of %zu steps are done",
         plan->kind == PLAN_CREATE ? "the cluster is only partly created: " : "", operation->step,

@@ -45,7 +45,7 @@ static uint64_t step_wait_hash(uint64_t hash, const void *data, size_t len)
  * damaged as well. */
 static struct slot_set step_wait_slots(const struct operation *operation)
 {
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     const struct plan *plan = &operation->plan;
     if (plan->kind != PLAN_REPAIR)
         slot_set_add_range(&slots, 0, SLOT_COUNT - 1);

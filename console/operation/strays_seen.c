@@ -31,7 +31,7 @@ static bool strays_seen_parse(json_t *entry, struct strays_seen *seen)
 {
     json_t *ranges, *range;
     size_t i;
-    *seen = (struct strays_seen){ 0 };
+    *seen = (struct strays_seen){};
     if (json_unpack(entry, "{s:s,s:o,s:I,s:I,s:s,s:o,s:I,s:I,s:I}", "name", &seen->name, "shard",
             &seen->shard, "at", &seen->at, "second_offset", &seen->second_offset, "run_id",
             &seen->run_id, "slots", &ranges, "keys", &seen->keys, "expires", &seen->expires,
@@ -54,7 +54,7 @@ static bool strays_seen_parse(json_t *entry, struct strays_seen *seen)
 static struct slot_set strays_seen_find_slots(
     const struct model *model, const struct model_node *node)
 {
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     if (node->hidden_keys > 0) {
         slot_set_add_range(&slots, 0, SLOT_COUNT - 1);
         slot_set_subtract(&slots, &node->slots);

@@ -54,7 +54,7 @@ static void action_failover_start(struct tui *tui, void *context, int answer)
 {
     const struct confirmation *confirmed = context;
     int node = model_find_id(tui->model, &confirmed->id);
-    struct plan plan = { 0 };
+    struct plan plan = {};
     struct error error;
     if (node == MODEL_NOBODY) {
         tui_show_message(tui, MODEL_BAD, "that node is no longer a member of the cluster");
@@ -79,7 +79,7 @@ static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog,
         [PLAN_FAILOVER_FORCE] = "Force: don't wait for the primary; its last writes may be lost",
         [PLAN_FAILOVER_TAKEOVER] = "Take over without a vote: for a lost majority or a last copy",
     };
-    struct plan plan = { 0 };
+    struct plan plan = {};
     if (!action_failover_plan(tui->model, node, (int)mode | ACCEPTS_LOSS, &plan, error))
         return false;
     struct shown_loss *shown = &confirmation->losses[mode];
@@ -87,7 +87,7 @@ static bool action_failover_offer(struct tui *tui, struct choice_dialog *dialog,
     shown->strays = plan.steps[0].strays;
     shown->peer_keys_max = plan.steps[0].peer_keys_max;
     shown->node_keys = plan.steps[0].node_keys;
-    struct buffer summary = { 0 };
+    struct buffer summary = {};
     plan_write_summary(&plan, &summary);
     buffer_terminate(&summary);
     choice_dialog_set_warning(dialog, "%s", plan_losses(&plan));

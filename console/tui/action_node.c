@@ -74,7 +74,7 @@ static const struct list_column node_page_columns[] = {
     { "INFO field", LIST_FIT, .write = node_page_write_name },
     { "value", LIST_REST, .down = true, .write = node_page_write_value,
         .rank = node_page_rank_value },
-    { 0 },
+    {},
 };
 
 static const struct list_kind node_page_kind = { .columns = node_page_columns,
@@ -215,7 +215,7 @@ static void node_page_draw_identity(
     draw_format(area, (*row)++, col, theme_style(ROLE_TEXT), "%s:%u  %s", node->address.ip,
         node->address.port, node->hostname);
     if (node->slot_count > 0) {
-        struct buffer ranges = { 0 };
+        struct buffer ranges = {};
         format_ranges(&node->slots, 20, &ranges);
         buffer_terminate(&ranges);
         col = node_page_draw_label(area, *row, "slots");
@@ -301,7 +301,7 @@ static const struct binding node_page_bindings[] = {
     { 'f', .word = "failover", .run = action_failover_current, .is_available = action_can_fail_over,
         .help = "makes a replica the primary of the node's shard" },
     { KEY_ESCAPE, .word = "back", .help = "closes the page", .run = node_page_leave },
-    { 0 },
+    {},
 };
 
 static const struct view node_page = {

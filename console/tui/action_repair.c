@@ -69,7 +69,7 @@ static const struct finding *action_find_again(
 /* The slots whose keys the user can merge. Those of hidden keys aren't known. */
 static struct slot_set action_mergeable_slots(const struct finding *finding)
 {
-    struct slot_set all = { { 0 } };
+    struct slot_set all = {};
     slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     return finding->slots != NULL ? *finding->slots : all;
 }
@@ -191,7 +191,7 @@ static void action_add_places(
 static void action_add_removal(
     struct choice_dialog *dialog, const struct model *model, const struct finding *finding)
 {
-    struct plan plan = { 0 };
+    struct plan plan = {};
     struct error ignored;
     int node = model_find_id(model, &finding->node);
     if (node == MODEL_NOBODY)

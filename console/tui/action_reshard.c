@@ -18,7 +18,7 @@ struct request {
 /* A plan without steps is freed, and its explanation becomes the error. */
 static bool action_check_steps(struct plan *plan, struct error *error)
 {
-    struct buffer why = { 0 };
+    struct buffer why = {};
     if (plan->step_count > 0)
         return true;
     plan_write_summary(plan, &why);

@@ -138,7 +138,7 @@ static void app_copy(struct tui *tui, void *state)
 {
     const struct layer *top = tui_top(tui);
     const struct list *list = tui_current_list(tui);
-    struct buffer text = { 0 };
+    struct buffer text = {};
     if (top->view->copy != NULL)
         top->view->copy(tui, top->state, &text);
     else if (list != NULL)
@@ -187,7 +187,7 @@ const struct binding tui_past_bindings[] = {
         .help = "in the recording: plays or pauses" },
     { KEY_ESCAPE, .run = app_leave_past, .is_available = app_has_now,
         .help = "in the recording: returns to the present" },
-    { 0 },
+    {},
 };
 
 const struct binding tui_task_bindings[] = {
@@ -195,7 +195,7 @@ const struct binding tui_task_bindings[] = {
         .is_available = app_can_pause, .help = "pauses or resumes the running operation" },
     { 'x', .word = "cancel", .run = app_cancel, .is_available = app_is_operation_running,
         .help = "cancels the running operation" },
-    { 0 },
+    {},
 };
 
 const struct binding tui_view_bindings[] = {
@@ -205,7 +205,7 @@ const struct binding tui_view_bindings[] = {
     { 'y', .run = app_copy, .help = "copies the item under the cursor to the clipboard" },
     { KEY_ESCAPE, .run = app_go_back, .is_available = app_is_away,
         .help = "goes back one step, and finally to the overview" },
-    { 0 },
+    {},
 };
 
 const struct binding tui_bindings[] = {
@@ -213,5 +213,5 @@ const struct binding tui_bindings[] = {
     { 'q', .other_key = KEY_F(10), .word = "quit", .run = app_quit,
         .help = "quits; asks first if an operation is running" },
     { CTRL_L, .label = "Ctrl-L", .run = app_repaint, .help = "repaints the screen" },
-    { 0 },
+    {},
 };

@@ -251,7 +251,7 @@ static const struct binding choice_dialog_bindings[] = {
         .help = "scrolls the text if it doesn't fit on the screen" },
     { KEY_ESCAPE, .word = "close", .help = "closes the dialog and changes nothing",
         .run = choice_dialog_leave },
-    { 0 },
+    {},
 };
 
 static const struct view choice_dialog_view = {

@@ -3,8 +3,6 @@
 #ifndef CONSOLE_TUI_CHOICE_DIALOG_H
 #define CONSOLE_TUI_CHOICE_DIALOG_H
 
-#include <stdbool.h>
-
 struct baseline;
 struct choice_dialog;
 struct tui;

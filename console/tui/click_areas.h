@@ -3,8 +3,6 @@
 #ifndef CONSOLE_TUI_CLICK_AREAS_H
 #define CONSOLE_TUI_CLICK_AREAS_H
 
-#include <stdbool.h>
-
 struct click_areas;
 
 struct click_areas *click_areas_new(void);

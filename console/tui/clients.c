@@ -101,7 +101,7 @@ static void clients_measure_all(struct clients *clients, struct client_row *befo
 void clients_read(struct clients *clients, const struct node_query *answers)
 {
     struct clients before = *clients;
-    *clients = (struct clients){ 0 };
+    *clients = (struct clients){};
     for (size_t i = 0; i < node_query_count(answers); i++) {
         const struct node_answer *node = node_query_at(answers, i);
         struct bytes text;
@@ -340,7 +340,7 @@ static const struct list_column clients_columns[] = {
     { "waiting", 7, .right = true, .down = true, .write = clients_write_output,
         .rank = clients_rank_output, .drop = 5 },
     { "user", LIST_FIT, .write = clients_write_user, .drop = 6 },
-    { 0 },
+    {},
 };
 
 static bool clients_is_from_host(const void *items, int item, const char *host)
@@ -459,7 +459,7 @@ static const struct list_column client_hosts_columns[] = {
         .rank = clients_rank_host_memory },
     { "waiting", 7, .right = true, .down = true, .write = clients_write_host_output,
         .rank = clients_rank_host_output, .drop = 1 },
-    { 0 },
+    {},
 };
 
 const struct list_kind client_hosts_kind = {

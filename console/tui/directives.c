@@ -199,7 +199,7 @@ static const struct list_column directives_columns[] = {
     { "directive", LIST_FIT, .write = directives_write_name },
     { "value", LIST_REST, .write = directives_write_value, .copy = directives_copy_value },
     { "nodes", LIST_FIT, .write = directives_write_others, .drop = 1 },
-    { 0 },
+    {},
 };
 
 const struct list_kind directives_kind = {

@@ -134,8 +134,8 @@ struct document_children {
 
 static struct document_children document_list_children(struct bytes value)
 {
-    struct document_children children = { 0 };
-    for (struct document_child child = { 0 }; document_next_child(value, &child);) {
+    struct document_children children = {};
+    for (struct document_child child = {}; document_next_child(value, &child);) {
         MEMORY_RESERVE(children.items, children.capacity, children.count + 1);
         children.items[children.count++] = child;
     }
@@ -222,7 +222,7 @@ static bool document_compare_child(
         return true;
     if (!document_is_safe_step(name, old.len == 0))
         return false;
-    struct buffer path = { 0 };
+    struct buffer path = {};
     buffer_append(&path, pair->path.data, pair->path.len);
     document_append_step(&path, name, index);
     bool fits = path.len <= PATH_BYTES;
@@ -309,7 +309,7 @@ static bool document_insert(
 static bool document_compare_arrays(struct document_pair *pair)
 {
     const struct document_child *old = pair->old.items, *new = pair->new.items;
-    struct document_span at = { 0 }, end = { pair->old.count, pair->new.count };
+    struct document_span at = {}, end = { pair->old.count, pair->new.count };
     while (
         end.old > 0 && end.new > 0 && bytes_equal(old[end.old - 1].value, new[end.new - 1].value))
         end.old--, end.new--;
@@ -353,7 +353,7 @@ static void document_compare_values(struct document_changes *changes, struct byt
 
 struct document_changes document_compare(struct bytes path, struct bytes old, struct bytes new)
 {
-    struct document_changes found = { 0 }, ordered = { 0 };
+    struct document_changes found = {}, ordered = {};
     if (!bytes_equal(old, new))
         document_compare_values(&found, path, old, new, 0);
     MEMORY_RESERVE(ordered.items, ordered.capacity, found.count);
@@ -373,5 +373,5 @@ void document_changes_free(struct document_changes *changes)
 {
     document_drop_changes(changes, 0);
     free(changes->items);
-    *changes = (struct document_changes){ 0 };
+    *changes = (struct document_changes){};
 }

@@ -74,7 +74,7 @@ static wchar_t draw_next_character(const char **text, mbstate_t *state)
 
 int draw_text(struct area area, int row, int col, struct style style, const char *text)
 {
-    mbstate_t state = { 0 };
+    mbstate_t state = {};
     while (*text != '\0') {
         wchar_t character = draw_next_character(&text, &state);
         int width = wcwidth(character);
@@ -117,7 +117,7 @@ int draw_format(struct area area, int row, int col, struct style style, const ch
 /* How many bytes of the text fit into this many columns, but at least one character. */
 static size_t draw_fitting(const char *text, size_t len, int cols)
 {
-    mbstate_t state = { 0 };
+    mbstate_t state = {};
     const char *at = text;
     for (int used = 0; at < text + len;) {
         const char *next = at;
@@ -163,7 +163,7 @@ int draw_wrapped(
 
 int draw_text_width(const char *text)
 {
-    mbstate_t state = { 0 };
+    mbstate_t state = {};
     int total = 0;
     while (*text != '\0') {
         int width = wcwidth(draw_next_character(&text, &state));

@@ -113,7 +113,7 @@ static const char *editor_command(void)
 
 static bool editor_spawn(struct editor *editor)
 {
-    struct words command = { 0 };
+    struct words command = {};
     sigset_t none, before;
     if (!words_split(bytes_of(editor_command()), &command) || command.count == 0) {
         words_free(&command);
@@ -164,14 +164,14 @@ static struct bytes editor_take_text(struct editor *editor, int status, struct b
         buffer_terminate(out);
         return buffer_bytes(out);
     }
-    return (struct bytes){ 0 };
+    return (struct bytes){};
 }
 
 static void editor_ended(evutil_socket_t fd, short what, void *context)
 {
     struct editor *editor = context;
     struct tui *tui = editor->tui;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     int status = 0;
     if (waitpid(editor->pid, &status, WNOHANG) != editor->pid)
         return;

@@ -172,7 +172,7 @@ static struct bytes event_file_read(const struct event_file *file)
     struct stat status;
     off_t from = HEAD;
     if (fstat(file->fd, &status) != 0 || status.st_size <= HEAD)
-        return (struct bytes){ 0 };
+        return (struct bytes){};
     if (status.st_size - from > 2 * EVENTS_BYTES)
         from = status.st_size - 2 * EVENTS_BYTES;
     char *text = memory_alloc((size_t)(status.st_size - from));
@@ -245,7 +245,7 @@ static void event_file_fill_log(struct event_file *file)
     struct model_log *log = &file->model->log, now = *log;
     size_t count;
     struct model_event *events = event_file_load(file, &count);
-    *log = (struct model_log){ 0 };
+    *log = (struct model_log){};
     for (size_t i = count > MODEL_EVENTS_MAX ? count - MODEL_EVENTS_MAX : 0; i < count; i++)
         model_log_copy(log, &events[i]);
     file->written = log->total;
@@ -338,7 +338,7 @@ static bool event_file_has(
 static bool event_file_write(struct event_file *file, struct error *error)
 {
     const struct model_log *log = &file->model->log;
-    struct buffer lines = { 0 };
+    struct buffer lines = {};
     if (file->written == log->total || !event_file_set_lock(file, LOCK_CHANGES, F_WRLCK))
         return true;
     bool all = event_file_set_lock(file, LOCK_SHARED_EVENTS, F_WRLCK);

@@ -97,7 +97,7 @@ static const struct list_column events_columns[] = {
     { "", 12, .write = events_write_moment, .rank = events_rank_time, .drop = 2 },
     { "kind", 9, .write = events_write_kind, .drop = 1 },
     { "event", LIST_REST, .write = events_write_text },
-    { 0 },
+    {},
 };
 
 static const struct list_kind events_kind = { events_columns, events_id, .keeps_top = true };
@@ -149,7 +149,7 @@ static void events_leave(struct tui *tui, void *state)
 static const struct binding events_bindings[] = {
     { '\r', .word = "full text", .help = "shows the full text", .run = events_show_text },
     { KEY_ESCAPE, .word = "back", .help = "back to the overview", .run = events_leave },
-    { 0 },
+    {},
 };
 
 static const struct view events_page = {

@@ -2,8 +2,6 @@
 #ifndef CONSOLE_TUI_INPUT_H
 #define CONSOLE_TUI_INPUT_H
 
-#include <stdbool.h>
-
 struct tui;
 
 /* Reads all keys and mouse events that are pending, and runs what they are bound to. False: the

@@ -69,7 +69,7 @@ static void key_change_set_text(struct key_change *change, struct bytes text)
 /* Writes the beginning of a key or an element as it is shown. */
 static void key_change_write_name(struct bytes name, char *out, size_t size)
 {
-    struct buffer quoted = { 0 };
+    struct buffer quoted = {};
     words_quote(&quoted, name);
     size_t len = text_print(out, size - 3, "%.*s", (int)quoted.len, quoted.data);
     snprintf(out + len, size - len, "%s", len < quoted.len ? "..." : "");
@@ -104,7 +104,7 @@ static bool key_change_parse_expiry(const char *text, char *out, size_t size)
 /* Whether the text has the words of one new element. Only an entry of a stream can have more. */
 static bool key_change_is_element(const struct key_change *change, const char *text)
 {
-    struct words words = { 0 };
+    struct words words = {};
     bool good =
         words_split(bytes_of(text), &words) && words.count > 0 && words.count <= KEY_ADDED &&
         words.count % change->type->added_words == 0 &&
@@ -116,7 +116,7 @@ static bool key_change_is_element(const struct key_change *change, const char *t
 /* Whether the text is an entry of a stream with more fields than a request can have. */
 static bool key_change_has_too_many_fields(const struct key_change *change, const char *text)
 {
-    struct words words = { 0 };
+    struct words words = {};
     bool many = strcmp(change->type->name, "stream") == 0 && words_split(bytes_of(text), &words) &&
                 words.count > KEY_ADDED;
     words_free(&words);
@@ -126,7 +126,7 @@ static bool key_change_has_too_many_fields(const struct key_change *change, cons
 /* Takes a text that was typed in quotes: "\x00". Without quotes, it is used as typed. */
 static bool key_change_unquote(struct key_change *change, const char *text)
 {
-    struct words words = { 0 };
+    struct words words = {};
     if (text[0] != '"') {
         key_change_set_text(change, bytes_of(text));
         return true;
@@ -322,7 +322,7 @@ static bool key_change_is_text(struct bytes text)
  * expiry nor database. */
 static const char *key_change_edit(struct key_change *change, struct bytes text)
 {
-    struct buffer shown = { 0 };
+    struct buffer shown = {};
     bool value = change->kind == KEY_EDIT, is_text = key_change_is_text(text);
     bool has_zero = memchr(text.data, '\0', text.len) != NULL;
     size_t most = value ? LINE_MAX_BYTES : PROMPT_MAX;
@@ -359,7 +359,7 @@ static void key_change_on_read(void *context, struct client_answer *answer)
 {
     struct key_change *change = context;
     struct tui *tui = change->tui;
-    struct bytes value = { 0 };
+    struct bytes value = {};
     const char *why = key_change_find_obstacle(change, answer, &value);
     bool wanted = key_change_is_wanted(change);
     if (why == NULL && wanted) {
@@ -370,7 +370,7 @@ static void key_change_on_read(void *context, struct client_answer *answer)
             change->outdated = key_change_goes_on(change) &&
                                (change->last->outdated ||
                                    !bytes_equal(value, buffer_bytes(&change->last->before)));
-            struct buffer indented = { 0 };
+            struct buffer indented = {};
             if (key_change_is_json(change) && document_is_container(value))
                 document_indent(value, &indented);
             why = key_change_edit(change, indented.len > 0 ? buffer_bytes(&indented) : value);

@@ -76,7 +76,7 @@ void key_change_on_queued(void *context, struct client_answer *answer)
 void key_change_send(struct key_change *change, const struct key_command *command,
     void (*done)(void *context, struct client_answer *answer))
 {
-    struct words added = { 0 };
+    struct words added = {};
     struct key_values values = { .key = key_change_key(change),
         .element = { change->element, change->element_len },
         .text = buffer_bytes(&change->text),
@@ -199,7 +199,7 @@ static void key_change_on_entry(void *context, struct client_answer *answer)
     struct key_change *change = context;
     const redisReply *reply = answer->reply;
     const char *error = key_answer_error(answer);
-    struct buffer entry = { 0 };
+    struct buffer entry = {};
     if (error == NULL && reply->type == REDIS_REPLY_ARRAY && reply->elements == 1)
         key_type_write_entry(reply->element[0], &entry);
     buffer_terminate(&entry);

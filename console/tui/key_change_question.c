@@ -17,7 +17,7 @@ enum {
 /* A text as it is shown in a confirmation, where a long one may be truncated. */
 static struct buffer key_change_show(struct bytes text, bool quoted)
 {
-    struct buffer shown = { 0 };
+    struct buffer shown = {};
     struct bytes part = { text.data, text.len < SHOWN_MAX ? text.len : SHOWN_MAX };
     struct format bytes;
     if (quoted)
@@ -34,8 +34,8 @@ static struct buffer key_change_show(struct bytes text, bool quoted)
  * is name=Bob. Quotes remain only around a word that needs them. */
 static void key_change_describe_added(const struct key_change *change, struct choice_dialog *dialog)
 {
-    struct words words = { 0 };
-    struct buffer line = { 0 };
+    struct words words = {};
+    struct buffer line = {};
     words_split(buffer_bytes(&change->text), &words);
     for (size_t i = 0; i < words.count; i++) {
         buffer_append_text(&line, i > 0 ? " " : "");
@@ -53,7 +53,7 @@ static void key_change_list_json(
     const struct key_change *change, bool deletions, struct choice_dialog *dialog)
 {
     enum { PART = 60, LISTED_MAX = 6 };
-    struct buffer lines = { 0 };
+    struct buffer lines = {};
     char line[4 * PART];
     size_t count = 0;
     for (size_t i = 0; i < change->json.count; i++) {
@@ -78,7 +78,7 @@ static void key_change_list_json(
 static void key_change_warn(
     const struct key_change *change, struct choice_dialog *dialog, const char *what)
 {
-    struct buffer warning = { 0 };
+    struct buffer warning = {};
     size_t deleted = 0, replaced = 0;
     for (size_t i = 0; i < change->json.count; i++) {
         deleted += change->json.items[i].kind == DOCUMENT_DELETE;

@@ -106,7 +106,7 @@ static void key_document_update(struct key_document *document)
 static void key_document_append_path(const void *items, int item, struct buffer *out)
 {
     const struct key_document_row *row = &((const struct key_document *)items)->rows[item];
-    struct buffer path = { 0 };
+    struct buffer path = {};
     if (row->parent < 0) {
         buffer_append_char(&path, '.');
     } else {
@@ -165,7 +165,7 @@ static const struct list_column key_document_columns[] = {
         .rank = key_document_rank },
     { "value", LIST_REST, .write = key_document_write_value, .copy = key_document_copy_value,
         .rank = key_document_rank },
-    { 0 },
+    {},
 };
 
 static const struct list_kind key_document_kind = { key_document_columns, key_document_id };
@@ -225,7 +225,7 @@ static void key_document_read(struct tui *tui, void *state)
 static void key_document_draw(struct tui *tui, void *state, struct area area)
 {
     struct key_document *document = state;
-    struct buffer quoted = { 0 };
+    struct buffer quoted = {};
     char line[sizeof document->facts + 20];
     words_quote(&quoted, key_document_key(document));
     text_print(line, sizeof line, "%.*s", (int)quoted.len, quoted.data);
@@ -307,7 +307,7 @@ static struct key_change_value key_document_value(
     const struct key_document *document, int item, struct buffer *path)
 {
     if (item < 0)
-        return (struct key_change_value){ 0 };
+        return (struct key_change_value){};
     key_document_append_path(document, item, path);
     return (struct key_change_value){ buffer_bytes(path), document->rows[item].child.value };
 }
@@ -316,7 +316,7 @@ static void key_document_change(
     struct tui *tui, struct key_document *document, enum key_change_kind kind)
 {
     int item = list_current(&document->list);
-    struct buffer path = { 0 }, outer_path = { 0 };
+    struct buffer path = {}, outer_path = {};
     if (item < 0)
         return;
     struct key_change_value value = key_document_value(document, item, &path);
@@ -357,7 +357,7 @@ static const struct binding key_document_bindings[] = {
         .help = "deletes the value; asks first" },
     { 'r', .word = "read again", .run = key_document_read, .help = "reads the document again" },
     { KEY_ESCAPE, .word = "back", .run = key_document_leave, .help = "back to the keys" },
-    { 0 },
+    {},
 };
 
 static const struct view key_document_view = {

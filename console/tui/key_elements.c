@@ -71,7 +71,7 @@ static uint64_t key_elements_id(const void *items, int item)
 
 static void key_elements_write(struct bytes text, struct list_cell *cell)
 {
-    struct buffer quoted = { 0 };
+    struct buffer quoted = {};
     struct bytes part = { text.data, text.len < LIST_TEXT_MAX ? text.len : LIST_TEXT_MAX };
     words_quote(&quoted, part);
     text_print(cell->text, sizeof cell->text, "%.*s", (int)quoted.len, quoted.data);
@@ -127,33 +127,33 @@ static double key_elements_rank_text(const void *items, int item)
 static const struct list_column key_elements_fields[] = {
     { "field", LIST_FIT, .write = key_elements_write_name, .copy = key_elements_copy_name },
     { "value", LIST_REST, .write = key_elements_write_text, .copy = key_elements_copy_text },
-    { 0 },
+    {},
 };
 
 static const struct list_column key_elements_items[] = {
     { "index", 6, .right = true, .write = key_elements_write_name,
         .rank = key_elements_rank_index },
     { "value", LIST_REST, .write = key_elements_write_text, .copy = key_elements_copy_text },
-    { 0 },
+    {},
 };
 
 static const struct list_column key_elements_members[] = {
     { "member", LIST_REST, .write = key_elements_write_name, .copy = key_elements_copy_name },
-    { 0 },
+    {},
 };
 
 static const struct list_column key_elements_scores[] = {
     { "score", LIST_FIT, .right = true, .down = true, .write = key_elements_write_text,
         .rank = key_elements_rank_text },
     { "member", LIST_REST, .write = key_elements_write_name, .copy = key_elements_copy_name },
-    { 0 },
+    {},
 };
 
 static const struct list_column key_elements_entries[] = {
     { "id", LIST_FIT, .write = key_elements_write_name, .copy = key_elements_copy_name },
     { "fields and values", LIST_REST, .write = key_elements_write_entry,
         .copy = key_elements_copy_entry },
-    { 0 },
+    {},
 };
 
 static const struct {
@@ -191,7 +191,7 @@ static void key_elements_clear(struct key_elements *elements)
 /* An entry of a stream is its ID, and a list of fields and values: these become one text. */
 static void key_elements_take_entry(const redisReply *entry, struct key_item *item)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     if (entry->type != REDIS_REPLY_ARRAY || entry->elements != 2)
         return;
     reply_text(entry->element[0], &item->name);
@@ -212,7 +212,7 @@ static void key_elements_take(struct key_elements *elements, const redisReply *r
     snprintf(elements->cursor, CURSOR_MAX, "%.*s", BYTES_SHOWN(cursor, CURSOR_MAX - 1));
     int before = elements->count;
     for (size_t i = 0; page->type == REDIS_REPLY_ARRAY && i < page->elements; i++) {
-        struct key_item item = { { 0 }, { 0 }, NULL };
+        struct key_item item = { {}, {}, NULL };
         if (elements->type->newest_first)
             key_elements_take_entry(page->element[i], &item);
         else if (strcmp(elements->type->name, "list") == 0)
@@ -401,7 +401,7 @@ static const struct binding key_elements_bindings[] = {
     { 'd', .other_key = KEY_DC, .word = "delete", .run = key_elements_delete,
         .help = "deletes the element; asks first" },
     { KEY_ESCAPE, .word = "back", .run = key_elements_leave, .help = "back to the keys" },
-    { 0 },
+    {},
 };
 
 static const struct view key_elements_view = {

@@ -116,7 +116,7 @@ static size_t key_page_text_len(struct bytes text)
 
 void key_page_add_text(struct page *page, struct bytes text)
 {
-    struct buffer quoted = { 0 };
+    struct buffer quoted = {};
     if (key_page_text_len(text) < text.len) {
         words_quote(&quoted, text);
         text = buffer_bytes(&quoted);
@@ -136,7 +136,7 @@ void key_page_add_text(struct page *page, struct bytes text)
 static void key_page_add_value(const struct key_page *key, struct page *page)
 {
     const redisReply *value = key->value;
-    struct buffer line = { 0 };
+    struct buffer line = {};
     struct bytes text;
     if (reply_text(value, &text)) {
         struct format more;
@@ -159,7 +159,7 @@ static void key_page_add_value(const struct key_page *key, struct page *page)
 
 static void key_page_add_facts(const struct key_page *key, struct page *page)
 {
-    struct bytes type = { 0 }, encoding = BYTES("?");
+    struct bytes type = {}, encoding = BYTES("?");
     struct format memory, ttl, length;
     const redisReply *expires = key->facts[FACT_TTL].reply, *used = key->facts[FACT_MEMORY].reply;
     reply_text(key->facts[FACT_TYPE].reply, &type);
@@ -179,7 +179,7 @@ static void key_page_add_facts(const struct key_page *key, struct page *page)
 /* Says why the value was not read. */
 static void key_page_add_reason(const struct key_page *key, struct page *page)
 {
-    struct bytes type = { 0 };
+    struct bytes type = {};
     reply_text(key->facts[FACT_TYPE].reply, &type);
     if (bytes_is(type, DOCUMENT_TYPE))
         page_add(page, ROLE_DIM, NULL,
@@ -203,7 +203,7 @@ static bool key_page_is_wanted(const struct key_page *page)
 static void key_page_show(const struct key_page *key)
 {
     struct tui *tui = key->tui;
-    struct buffer name = { 0 };
+    struct buffer name = {};
     char node[64];
     unsigned slot = slot_of_key((struct bytes){ key->name, key->len });
     if (!key_page_is_wanted(key))
@@ -279,7 +279,7 @@ void key_page_write_facts(const struct tui *tui, struct bytes name, const redisR
 static void key_page_open_elements(const struct key_page *page, int count)
 {
     struct tui *tui = page->tui;
-    struct bytes name = { page->name, page->len }, type = { 0 };
+    struct bytes name = { page->name, page->len }, type = {};
     char facts[200];
     if (!key_page_is_wanted(page))
         return;
@@ -314,7 +314,7 @@ static void key_page_on_fact(void *context, struct client_answer *answer)
 {
     struct key_page_fact *fact = context;
     struct key_page *page = fact->page;
-    struct bytes type = { 0 };
+    struct bytes type = {};
     if (answer->error == NULL)
         fact->reply = client_answer_take(answer);
     else if (fact == &page->facts[FACT_TYPE])

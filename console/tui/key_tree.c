@@ -295,7 +295,7 @@ static const struct list_column key_tree_columns[] = {
         .rank = key_tree_rank_memory, .drop = 1 },
     { "expires", 7, .right = true, .write = key_tree_write_ttl, .rank = key_tree_rank_ttl,
         .drop = 3 },
-    { 0 },
+    {},
 };
 
 static const struct list_column key_tree_key_columns[] = {
@@ -305,7 +305,7 @@ static const struct list_column key_tree_key_columns[] = {
     { "type", 6, .write = key_tree_write_type, .drop = 1 },
     { "expires", 7, .right = true, .write = key_tree_write_ttl, .rank = key_tree_rank_ttl,
         .drop = 2 },
-    { 0 },
+    {},
 };
 
 const struct list_kind key_tree_keys_kind = {

@@ -21,7 +21,7 @@ void list_free(struct list *list)
 {
     free(list->rows);
     free(list->marked);
-    *list = (struct list){ 0 };
+    *list = (struct list){};
 }
 
 /* FNV-1a. */

@@ -55,7 +55,7 @@ void marked_slots_describe(struct tui *tui, char *out, size_t size, int room)
     out[0] = '\0';
     if (count == 0)
         return;
-    struct buffer ranges = { 0 };
+    struct buffer ranges = {};
     format_ranges(&tui->marked_slots, MARKED_RANGES_SHOWN, &ranges);
     buffer_terminate(&ranges);
     int64_t keys = model_key_count_sum(tui->model, &tui->marked_slots);

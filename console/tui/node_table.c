@@ -523,7 +523,7 @@ static const struct list_column node_table_columns[] = {
         .rank = node_table_rank_epoch, .drop = 11 },
     { "id", 8, .write = node_table_write_id, .drop = 12 },
     { "version", 14, .write = node_table_write_version, .drop = 13 },
-    { 0 },
+    {},
 };
 
 const struct list_kind node_table_kind = { .columns = node_table_columns,

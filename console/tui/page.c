@@ -115,7 +115,7 @@ static void page_leave(struct tui *tui, void *state)
 
 static const struct binding page_bindings[] = {
     { KEY_ESCAPE, .other_key = '\r', .word = "back", .help = "closes the page", .run = page_leave },
-    { 0 },
+    {},
 };
 
 static const struct view page_view = {

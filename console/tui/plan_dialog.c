@@ -64,7 +64,7 @@ static void plan_dialog_count_targets(struct tui *tui, struct plan_dialog *dialo
 
 static bool plan_dialog_make(struct tui *tui, struct plan_dialog *dialog)
 {
-    struct plan plan = { 0 };
+    struct plan plan = {};
     plan_free(&dialog->plan);
     dialog->plan = plan; /* an earlier plan must not survive a refusal */
     if (!dialog->make(tui, dialog->request, &plan, &dialog->error))
@@ -86,7 +86,7 @@ static bool plan_dialog_has_plan(struct tui *tui, void *state)
 /* Counts whatever is still unknown for any slot. False: everything is known. */
 static bool plan_dialog_count_all(struct tui *tui, struct plan_dialog *dialog)
 {
-    struct slot_set all = { { 0 } };
+    struct slot_set all = {};
     unsigned wanted, answered;
     slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     key_counter_request_bytes(tui->key_counter, &all, PLAN_COUNT_AGE_MS);
@@ -133,7 +133,7 @@ static void plan_dialog_close(struct tui *tui, void *state)
 static char *plan_dialog_text(
     const struct plan *plan, void (*write)(const struct plan *, struct buffer *))
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     write(plan, &text);
     buffer_terminate(&text);
     return text.data;
@@ -151,7 +151,7 @@ static int plan_dialog_table_rows(const struct plan *plan)
 /* The text above the table. The caller frees it. */
 static char *plan_dialog_summary(const struct plan_dialog *dialog)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     if (dialog->plan.step_count > 0) {
         plan_write_summary(&dialog->plan, &text);
     } else if (dialog->asking) {
@@ -383,7 +383,7 @@ static bool plan_dialog_key(struct tui *tui, void *state, int key)
 static void plan_dialog_mouse(struct tui *tui, void *state, const struct mouse *mouse)
 {
     struct plan_dialog *dialog = state;
-    scroll_mouse(&dialog->scroll, (struct area){ 0 }, mouse);
+    scroll_mouse(&dialog->scroll, (struct area){}, mouse);
 }
 
 static const char *plan_dialog_title(void *state)
@@ -400,7 +400,7 @@ static const struct binding plan_dialog_bindings[] = {
         .run = plan_dialog_leave },
     { 'd', .word = "save as batch command", .help = "saves the plan as a file for slotctl batch",
         .run = plan_dialog_save, .is_available = plan_dialog_has_plan },
-    { 0 },
+    {},
 };
 
 static const struct view plan_dialog_view = {

@@ -71,7 +71,7 @@ static const struct list_column problem_list_columns[] = {
     { "", 1, .write = problem_list_write_sign },
     { "for", 4, .right = true, .write = problem_list_write_age, .drop = 1 },
     { "problem", LIST_REST, .write = problem_list_write_text },
-    { 0 },
+    {},
 };
 
 /* A cursor on the first row stays there when a worse problem appears. */

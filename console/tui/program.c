@@ -357,7 +357,7 @@ static const struct binding program_page_bindings[] = {
         .help = "cancels the command, as Ctrl-C does in a shell" },
     { KEY_ESCAPE, .other_key = '\r', .word = "back", .run = program_page_leave,
         .help = "closes the page; the command keeps running" },
-    { 0 },
+    {},
 };
 
 static const struct view program_page = {
@@ -451,7 +451,7 @@ static bool program_prints_secret(const struct bytes *words, size_t count)
 
 static void program_write_title(const struct bytes *words, size_t count, char *title)
 {
-    struct buffer shown = { 0 };
+    struct buffer shown = {};
     for (size_t i = 0; i < count && shown.len <= PROGRAM_TITLE; i++) {
         buffer_append_char(&shown, ' ');
         words_quote(&shown, secret_words_is_hidden(words, i) ? BYTES("*") : words[i]);
@@ -465,7 +465,7 @@ static void program_write_title(const struct bytes *words, size_t count, char *t
 static int program_write_file(const struct tui *tui, const struct bytes *words, size_t count)
 {
     const struct address *node = &tui->live->nodes[model_any_node(tui->live)]->address;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     buffer_append(&text, tui->inherited.data, tui->inherited.len);
     buffer_append(&text, node, sizeof *node);
     for (size_t i = 0; i < count; i++) {

@@ -155,7 +155,7 @@ static void prompt_run(struct prompt *prompt, struct tui *tui)
     void *context = prompt->context;
     struct buffer text = prompt->text;
     prompt_remember(prompt);
-    prompt->text = (struct buffer){ 0 };
+    prompt->text = (struct buffer){};
     prompt->context = NULL;
     prompt_close(prompt);
     if (kind->run != NULL)
@@ -268,7 +268,7 @@ static int prompt_cut_visible(const struct prompt *prompt, int cols, struct buff
 
 void prompt_draw(struct prompt *prompt, struct tui *tui, struct area line)
 {
-    struct buffer visible = { 0 };
+    struct buffer visible = {};
     draw_blank(line, 0, 0, theme_style(ROLE_TEXT));
     int left = draw_text(line, 0, 1, theme_style(ROLE_KEY), prompt->kind->label);
     struct area place = { line.y, line.x + left, 1, line.cols - left - 1 };

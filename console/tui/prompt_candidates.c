@@ -64,7 +64,7 @@ void prompt_offer_clusters(struct tui *tui, struct prompt_candidates *candidates
 
 void prompt_offer_files(struct prompt_candidates *candidates)
 {
-    struct buffer pattern = { 0 };
+    struct buffer pattern = {};
     glob_t found;
     for (size_t i = 0; i < candidates->typed.len; i++) {
         if (strchr("*?[\\", candidates->typed.data[i]) != NULL)

@@ -3,7 +3,6 @@
 #define CONSOLE_TUI_PROMPT_CANDIDATES_H
 
 #include "common/buffer.h"
-#include <stdbool.h>
 
 struct tui;
 

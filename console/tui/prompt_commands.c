@@ -26,7 +26,7 @@ enum { ARGUMENTS_MAX = 16, NAMES_SHOWN = 200 };
 /* Joins all arguments with spaces. The caller frees the text. */
 static char *prompt_join(const struct bytes *arguments, size_t count)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     for (size_t i = 0; i < count; i++) {
         buffer_append_text(&text, i > 0 ? " " : "");
         buffer_append(&text, arguments[i].data, arguments[i].len);
@@ -238,7 +238,7 @@ static void prompt_run_theme(struct tui *tui, const struct bytes *arguments, siz
 static void prompt_run_cluster(struct tui *tui, const struct bytes *arguments, size_t count)
 {
     char names[NAMES_SHOWN];
-    struct prompt_candidates saved = { 0 };
+    struct prompt_candidates saved = {};
     const char *name;
     prompt_offer_clusters(tui, &saved);
     for (size_t at = 0; (name = prompt_candidates_next(&saved, &at)) != NULL;) {
@@ -353,5 +353,5 @@ const struct prompt_command prompt_commands[] = {
         .run = prompt_run_dismiss },
     { "help", .usage = "", .summary = "shows all keys and commands", .run = prompt_run_help },
     { "quit", .usage = "", .summary = "quits the dashboard", .run = prompt_run_quit },
-    { 0 },
+    {},
 };

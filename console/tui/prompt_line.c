@@ -155,7 +155,7 @@ static void prompt_line_offer_redis(struct prompt_line *line)
 /* slotctl's shell completions. If there are none, the word may be a node. */
 static void prompt_line_offer_slotctl(struct prompt_line *line)
 {
-    struct buffer offered = { 0 };
+    struct buffer offered = {};
     char **argv = prompt_line_arguments(&line->words, line->whole + 1);
     line->tui->commands->complete((int)line->whole + 1, argv, &offered);
     prompt_line_free_arguments(argv);
@@ -307,7 +307,7 @@ static void prompt_line_run_short(struct tui *tui, struct prompt_line *line)
     line->candidates.typed = name;
     prompt_line_offer(line);
     if (line->candidates.count == 1) {
-        struct buffer text = { 0 };
+        struct buffer text = {};
         buffer_append_text(&text, line->candidates.words.data);
         for (size_t i = 1; i < line->words.count; i++) {
             buffer_append_char(&text, ' ');
@@ -382,7 +382,7 @@ void prompt_line_run(struct tui *tui, const char *text)
 
 bool prompt_line_is_secret(const char *text)
 {
-    struct words words = { 0 };
+    struct words words = {};
     struct bytes whole = bytes_of(text);
     bool is_split = words_split(whole, &words); /* otherwise a quote is not closed */
     bool secret = !is_split && secret_words_is_hidden(&whole, 0);

@@ -2,8 +2,6 @@
 #ifndef CONSOLE_TUI_PROMPT_LINE_H
 #define CONSOLE_TUI_PROMPT_LINE_H
 
-#include <stdbool.h>
-
 struct buffer;
 struct page;
 struct tui;

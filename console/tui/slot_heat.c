@@ -81,7 +81,7 @@ const char *slot_heat_word(enum slot_heat heat)
 
 void slot_heat_ask(struct tui *tui, enum slot_heat heat)
 {
-    struct slot_set all = { { 0 } };
+    struct slot_set all = {};
     slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     if (heat == SLOT_HEAT_KEYS)
         key_counter_request(tui->key_counter, &all, false, KEYS_AGE_MS);
@@ -130,7 +130,7 @@ void slot_heat_fill(const struct tui *tui, enum slot_heat heat, struct slotmap_s
 static void slot_heat_draw_missing(
     const struct model *model, const struct slot_heat_row *row, struct area line, int col)
 {
-    unsigned states[SLOT_LOAD_COUNTED + 1] = { 0 };
+    unsigned states[SLOT_LOAD_COUNTED + 1] = {};
     char text[100] = "";
     for (unsigned s = 0; row->load && s < SLOT_COUNT; s++)
         if (model->slots[s].served)

@@ -125,7 +125,7 @@ static void slow_log_write_client(const void *items, int item, struct list_cell 
 
 static void slow_log_write_words(const void *items, int item, struct list_cell *cell)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     slow_log_write_command(slow_log_at(items, item), &text);
     snprintf(cell->text, sizeof cell->text, "%.*s", BYTES_SHOWN(text, sizeof cell->text - 1));
     buffer_free(&text);
@@ -143,7 +143,7 @@ static const struct list_column slow_log_columns[] = {
     { "node", LIST_FIT, .write = slow_log_write_node, .drop = 1 },
     { "command", LIST_REST, .write = slow_log_write_words, .copy = slow_log_copy_words },
     { "client", LIST_FIT, .write = slow_log_write_client, .drop = 2 },
-    { 0 },
+    {},
 };
 
 static bool slow_log_is_command(const void *items, int item, const char *name)

@@ -198,7 +198,7 @@ static const struct list_column slow_log_command_columns[] = {
         .drop = 1 },
     { "p99.9", 8, .right = true, .down = true, .write = slow_log_write_p999,
         .rank = slow_log_rank_p999, .drop = 5 },
-    { 0 },
+    {},
 };
 
 const struct list_kind slow_log_commands_kind = {

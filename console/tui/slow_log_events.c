@@ -115,7 +115,7 @@ static const struct list_column slow_log_event_columns[] = {
         .rank = slow_log_rank_last },
     { "longest", 8, .right = true, .down = true, .write = slow_log_write_longest,
         .rank = slow_log_rank_longest, .drop = 1 },
-    { 0 },
+    {},
 };
 
 const struct list_kind slow_log_events_kind = {

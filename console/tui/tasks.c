@@ -169,7 +169,7 @@ bool tasks_start(struct tasks *tasks, const struct plan *plan)
     memset(task, 0, sizeof *task);
     task->kind = plan->kind;
     task->started = client_wall_clock();
-    struct buffer title = { 0 };
+    struct buffer title = {};
     plan_write_summary(plan, &title);
     buffer_terminate(&title);
     snprintf(task->title, sizeof task->title, "%s", title.data);
@@ -217,7 +217,7 @@ bool tasks_moving_slot(const struct tasks *tasks, unsigned *slot, int *target)
 void tasks_tell_interrupted(struct tasks *tasks)
 {
     struct model *model = tasks->tui->live;
-    struct buffer hint = { 0 };
+    struct buffer hint = {};
     if (tasks->told || model == NULL || model->rounds == 0)
         return;
     tasks->told = true;

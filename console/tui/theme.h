@@ -3,7 +3,6 @@
 #ifndef CONSOLE_TUI_THEME_H
 #define CONSOLE_TUI_THEME_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* fg and bg are numbers of the terminal's colours; -1: its default. With true colours they are

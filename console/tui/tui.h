@@ -4,7 +4,6 @@
 
 #include "common/bytes.h"
 #include "console/client/saved.h"
-#include <stdbool.h>
 
 struct buffer;
 struct client;

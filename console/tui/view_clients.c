@@ -178,7 +178,7 @@ static void view_clients_ask_to_close(struct tui *tui, void *state)
         return;
     struct closing *closing =
         memory_alloc(sizeof *closing + (size_t)view->clients.count * sizeof *closing->items);
-    struct bytes address = { 0 };
+    struct bytes address = {};
     closing->count = 0;
     int count = view->by_host ? view->clients.count : view->list.scroll.count;
     for (int row = 0; row < count; row++) {
@@ -213,7 +213,7 @@ static const struct binding view_clients_bindings[] = {
         .help = "shows clients one by one, or grouped by host" },
     { 'K', .word = "kill", .run = view_clients_ask_to_close,
         .help = "closes the connection, all marked ones, or all from the host; asks first" },
-    { 0 },
+    {},
 };
 
 const struct view view_clients = {

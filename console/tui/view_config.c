@@ -343,7 +343,7 @@ static void view_config_add_replaced(
     const struct view_config *view, struct choice_dialog *dialog, json_t *last, json_t *values)
 {
     struct format moment;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     json_t *listed = json_object();
     for (size_t i = 0; i < node_query_count(view->answers); i++) {
         const struct node_answer *node = node_query_at(view->answers, i);
@@ -465,7 +465,7 @@ static const struct binding view_config_bindings[] = {
         .help = "sets the directive on all nodes, or on one; asks first" },
     { 'u', .word = "undo", .run = view_config_ask_to_undo, .is_available = view_config_is_free,
         .help = "undoes the last change" },
-    { 0 },
+    {},
 };
 
 const struct view view_config = {

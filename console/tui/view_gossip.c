@@ -227,7 +227,7 @@ static void view_gossip_draw_status(
         draw_format(line, 0, 1, theme_style(ROLE_STRONG), "%s itself", from_name);
         return;
     }
-    struct buffer words = { 0 };
+    struct buffer words = {};
     buffer_printf(&words, "%s about %s: %s", from_name,
         model_node_name(model, about, about_name, sizeof about_name), model_opinion_text(opinion));
     if (age >= 0)
@@ -356,7 +356,7 @@ static const struct binding view_gossip_bindings[] = {
     { KEY_UP, .other_key = KEY_DOWN, .label = "arrows", .help = "move over rows and columns" },
     { '\r', .word = "details", .run = view_gossip_show_node,
         .help = "shows details of the row's node" },
-    { 0 },
+    {},
 };
 
 const struct view view_gossip = {

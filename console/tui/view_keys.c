@@ -24,7 +24,7 @@ static const struct view_keys_expiry {
     const char *choice, *words;
     struct key_scan_expiry range;
 } view_keys_expiries[] = {
-    { "all", "", { 0 } },
+    { "all", "", {} },
     { "those that never expire", "that never expire", { -1, -1 } },
     { "those that expire", "that expire", { 0, INT64_MAX } },
     { "within a minute", "that expire within a minute", { 0, 60000 } },
@@ -248,7 +248,7 @@ static void view_keys_write_kind(const struct view_keys *view, struct buffer *ou
  * keys found is dropped, and then the rest is truncated, but never a figure. */
 static void view_keys_draw_place(const struct view_keys *view, struct area line)
 {
-    struct buffer kind = { 0 };
+    struct buffer kind = {};
     struct format part, count;
     char found[100], measured[100];
     size_t all = key_names_count(view->names) + key_names_unsorted(view->names);
@@ -369,7 +369,7 @@ static void view_keys_match(struct tui *tui, void *context, const char *text)
 {
     struct view_keys *view = tui->views[VIEW_KEYS].state;
     bool whole = text[0] != '\0' && strpbrk(text, "*?[") == NULL;
-    struct buffer pattern = { 0 };
+    struct buffer pattern = {};
     buffer_printf(&pattern, whole ? "*%s*" : "%s", text[0] != '\0' ? text : "*");
     buffer_terminate(&pattern);
     free(view->pattern);
@@ -390,7 +390,7 @@ void view_keys_show_slots(struct tui *tui, const struct slot_set *slots)
 
 static void view_keys_leave_slots(struct tui *tui, void *state)
 {
-    struct slot_set all = { { 0 } };
+    struct slot_set all = {};
     slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     view_keys_show_slots(tui, &all);
 }
@@ -569,7 +569,7 @@ static const struct binding view_keys_page_bindings[6] = {
         .help = "deletes the key; asks first" },
     { KEY_ESCAPE, .other_key = '\r', .word = "back", .run = view_keys_leave_page,
         .help = "back to the keys" },
-    { 0 },
+    {},
 };
 
 /* The whole name, even within a group. */
@@ -608,7 +608,7 @@ static const struct binding view_keys_bindings[] = {
         .help = "renames the key; asks first" },
     { 'd', .other_key = KEY_DC, .word = "delete", .run = view_keys_delete,
         .is_available = view_keys_is_on_key, .help = "deletes the key; asks first" },
-    { 0 },
+    {},
 };
 
 const struct view view_keys = {

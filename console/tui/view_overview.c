@@ -301,7 +301,7 @@ static const struct binding view_overview_bindings[] = {
     { KEY_DOWN, .run = view_overview_switch, .is_available = view_overview_is_at_end_of_nodes },
     { KEY_UP, .run = view_overview_switch, .is_available = view_overview_is_at_first_problem },
     { 'e', .run = view_overview_show_events, .help = "shows all events" },
-    { 0 },
+    {},
 };
 
 const struct view view_overview = {

@@ -133,7 +133,7 @@ static void view_slots_draw_scale(struct tui *tui, struct slots *slots, struct a
 /* Counts the keys of the slots under the cursor, again when the last count is old. */
 static void view_slots_count_keys(struct tui *tui, const struct slots *slots)
 {
-    struct slot_set set = { 0 };
+    struct slot_set set = {};
     unsigned first, last;
     view_slots_at_cursor(slots, &first, &last);
     slot_set_add_range(&set, first, last);
@@ -171,7 +171,7 @@ static int view_slots_draw_span(
         col = draw_text(line, 0, col, theme_style(ROLE_BAD_TEXT), "  disputed");
     if (!slot->served)
         col = draw_text(line, 0, col, theme_style(ROLE_BAD_TEXT), "  not served");
-    struct slot_set set = { 0 };
+    struct slot_set set = {};
     slot_set_add_range(&set, first, last);
     int64_t keys = model_key_count_sum(model, &set);
     struct format count;
@@ -457,7 +457,7 @@ static void view_slots_show_keys(struct tui *tui, void *state)
         tui_show_message(tui, MODEL_NEUTRAL, "you are viewing a recording, which has no keys");
         return;
     }
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     unsigned first, last;
     view_slots_at_cursor(state, &first, &last);
     slot_set_add_range(&slots, first, last);
@@ -587,7 +587,7 @@ static const struct binding view_slots_bindings[] = {
     { 'N', .run = view_slots_previous_range, .help = "to the previous range of the same owner" },
     { KEY_ESCAPE, .run = view_slots_drop_range, .is_available = view_slots_is_marking,
         .help = "cancels the range" },
-    { 0 },
+    {},
 };
 
 const struct view view_slots = {

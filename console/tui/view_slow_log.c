@@ -115,7 +115,7 @@ static void view_slow_log_open_item(struct tui *tui, void *state)
     const struct slow_log_entry *entry = &view->log.items[item];
     struct page *page = page_new("Slow command");
     struct format took, clock;
-    struct buffer command = { 0 };
+    struct buffer command = {};
     slow_log_write_command(entry, &command);
     buffer_terminate(&command);
     page_add(page, ROLE_DIM, "command", "%s", command.data);
@@ -133,7 +133,7 @@ static const struct binding view_slow_log_bindings[] = {
     { '\t', .word = "by command", .current_word = view_slow_log_turn_word,
         .run = view_slow_log_turn,
         .help = "switches between single commands, totals per command, and latency events" },
-    { 0 },
+    {},
 };
 
 const struct view view_slow_log = {

@@ -154,7 +154,7 @@ static const struct list_column view_tasks_columns[] = {
         .drop = 1 },
     { "task", LIST_REST, .write = view_tasks_write_title },
     { "progress", LIST_FIT, .write = view_tasks_write_progress },
-    { 0 },
+    {},
 };
 
 static const struct list_kind view_tasks_kind = { view_tasks_columns, view_tasks_id,
@@ -468,7 +468,7 @@ static const struct binding view_tasks_bindings[] = {
     { 'r', .word = "resume", .run = view_tasks_ask_unfinished,
         .is_available = view_tasks_has_unfinished,
         .help = "finishes or undoes an interrupted operation; asks first" },
-    { 0 },
+    {},
 };
 
 const struct view view_tasks = {

@@ -48,7 +48,7 @@ static void acl_file_apply_rules(
     const struct place *place, struct acl_user *user, const struct bytes *words, size_t count)
 {
     static const char unknown[] = "Unknown";
-    struct buffer rule = { 0 };
+    struct buffer rule = {};
     struct error error;
     bool reported = false;
     for (size_t at = 0; at < count;) {
@@ -121,8 +121,8 @@ static bool acl_file_has_default_user(const struct acl_loaded *loaded)
 bool acl_file_load(struct buffer *errors)
 {
     char *path = config_text(CONFIG_ACLFILE);
-    struct acl_loaded loaded = { 0 };
-    struct buffer text = { 0 };
+    struct acl_loaded loaded = {};
+    struct buffer text = {};
     struct error error;
     bool done = config_file_read(path, &text, &error);
     if (!done) {
@@ -147,7 +147,7 @@ bool acl_file_load(struct buffer *errors)
 
 bool acl_file_save(struct error *error)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     char *path = config_text(CONFIG_ACLFILE), *folder = NULL, *full = NULL;
     if (path[0] != '/' && (folder = getcwd(NULL, 0)) != NULL &&
         asprintf(&full, "%s/%s", folder, path) < 0)
@@ -171,7 +171,7 @@ static bool acl_file_parse_config_line(
     struct acl_loaded *loaded, struct bytes line, struct error *error)
 {
     struct words words;
-    struct buffer culprit = { 0 };
+    struct buffer culprit = {};
     bool unmatched;
     if (!words_split(line, &words) || words.count < 2)
         return error_set(error, "a user line must have a user name");
@@ -198,7 +198,7 @@ static bool acl_file_parse_config_line(
 
 static bool acl_file_load_config_lines(struct bytes lines, struct error *error)
 {
-    struct acl_loaded loaded = { 0 };
+    struct acl_loaded loaded = {};
     struct bytes line;
     bool done = true;
     while (done && config_file_next_line(&lines, &line))
@@ -225,7 +225,7 @@ bool acl_file_load_config(struct error *error)
         return error_set(error,
             "Users are defined both in the configuration file and in the aclfile. Remove "
             "the user lines or the aclfile directive from the configuration file");
-    struct buffer errors = { 0 };
+    struct buffer errors = {};
     if (acl_file_load(&errors))
         return true;
     error_set(error, "Cannot load the aclfile: %.*s", (int)(errors.len < 400 ? errors.len : 400),

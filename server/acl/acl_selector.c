@@ -43,7 +43,7 @@ void acl_patterns_clear(struct acl_patterns *patterns)
     for (size_t i = 0; i < patterns->count; i++)
         free(patterns->items[i].text);
     free(patterns->items);
-    *patterns = (struct acl_patterns){ 0 };
+    *patterns = (struct acl_patterns){};
 }
 
 static char *acl_selector_copy_text(struct bytes bytes)
@@ -73,7 +73,7 @@ static void acl_patterns_add(struct acl_patterns *patterns, unsigned access, str
 
 static void acl_patterns_copy(struct acl_patterns *to, const struct acl_patterns *from)
 {
-    *to = (struct acl_patterns){ 0 };
+    *to = (struct acl_patterns){};
     if (from->count == 0)
         return;
     to->items = memory_alloc(from->count * sizeof(*to->items));

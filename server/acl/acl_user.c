@@ -263,7 +263,7 @@ size_t acl_rule_next(
 bool acl_user_apply_all(struct acl_user *user, const struct bytes *words_in, size_t count,
     struct buffer *culprit, bool *unmatched, struct error *error)
 {
-    *culprit = (struct buffer){ 0 };
+    *culprit = (struct buffer){};
     *unmatched = false;
     for (size_t at = 0; at < count && !*unmatched;)
         at = acl_rule_next(words_in, count, at, culprit, unmatched);

@@ -235,7 +235,7 @@ void acl_loaded_free(struct acl_loaded *loaded)
     }
     free(loaded->items);
     dict_free(&loaded->names);
-    *loaded = (struct acl_loaded){ 0 };
+    *loaded = (struct acl_loaded){};
 }
 
 /* Whether the file has the user as it is now. Then its account, and with it its sessions, can stay:
@@ -245,7 +245,7 @@ static bool acl_users_keep(const struct acl_account *account, struct acl_loaded 
     struct acl_loaded_user *item = acl_loaded_find(loaded, bytes_of(account->name));
     if (!item)
         return false;
-    struct buffer before = { 0 }, after = { 0 };
+    struct buffer before = {}, after = {};
     acl_user_describe(atomic_load(&account->user), &before);
     acl_user_describe(item->user, &after);
     bool same = bytes_equal(buffer_bytes(&before), buffer_bytes(&after));
@@ -430,7 +430,7 @@ static void acl_users_apply_requirepass(struct acl_user *user)
     char *password = config_password(CONFIG_REQUIREPASS, &len);
     acl_user_apply(user, BYTES("resetpass"), &error);
     if (len > 0) {
-        struct buffer rule = { 0 };
+        struct buffer rule = {};
         buffer_append_char(&rule, '>');
         buffer_append(&rule, password, len);
         acl_user_apply(user, buffer_bytes(&rule), &error);
@@ -474,7 +474,7 @@ static void acl_users_write_to_config(struct buffer *out)
 {
     if (config_text_is_set(CONFIG_ACLFILE))
         return;
-    struct buffer plain = { 0 }, now = { 0 };
+    struct buffer plain = {}, now = {};
     struct acl_user *user = acl_user_create_default();
     acl_users_apply_requirepass(user);
     acl_users_write_user(&plain, default_account->name, user);

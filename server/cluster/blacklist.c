@@ -58,5 +58,5 @@ bool blacklist_has(struct blacklist *list, const struct node_id *id, int64_t now
 void blacklist_free(struct blacklist *list)
 {
     free(list->items);
-    *list = (struct blacklist){ 0 };
+    *list = (struct blacklist){};
 }

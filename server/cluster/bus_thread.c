@@ -85,7 +85,7 @@ static int64_t bus_thread_now(void)
 
 static void bus_thread_set_slots(const struct cluster_view *view, bool gained)
 {
-    struct slot_set left = { 0 };
+    struct slot_set left = {};
     if (!slot_serving_set(view, gained, &left))
         bus_thread.slots_outdated = true;
     if (!slot_set_is_empty(&left))
@@ -103,7 +103,7 @@ static bool bus_thread_lead(void)
     if (bus_thread.follows)
         bus_thread.follows = !bus_thread.hooks->lead();
     if (bus_thread.must_empty && !bus_thread.follows && !bus_thread.hooks->is_replica()) {
-        struct slot_set all = { 0 }, busy = { 0 };
+        struct slot_set all = {}, busy = {};
         slot_set_add_range(&all, 0, SLOT_COUNT - 1);
         bus_thread.hooks->delete_keys(&all, &busy);
         bus_thread.must_empty = !slot_set_is_empty(&busy);
@@ -224,7 +224,7 @@ static void bus_thread_publish_view_if_changed(void)
 
 static bool bus_thread_write_conf(bool sync, struct error *error)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     saved_state_write(bus_thread.cluster, &text);
     bool is_retry = bus_thread_has_unsaved_conf();
     bool ok = nodes_conf_save(bus_thread.conf, buffer_bytes(&text), sync || is_retry, error);
@@ -312,12 +312,12 @@ static void bus_thread_delete_keys(const struct cluster_effect *effect)
  * again. On a replica the stream of its primary decides. */
 static void bus_thread_delete_rest(void)
 {
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     for (unsigned slot = 0; slot < SLOT_COUNT && !bus_thread.follows; slot++)
         if (slot_set_has(&bus_thread.undeleted, slot) &&
             !slot_serving_is_outdated(slot, SLOT_FOREIGN))
             slot_set_add(&slots, slot);
-    bus_thread.undeleted = (struct slot_set){ 0 };
+    bus_thread.undeleted = (struct slot_set){};
     bus_thread.hooks->delete_keys(&slots, &bus_thread.undeleted);
 }
 
@@ -763,7 +763,7 @@ static const struct cluster_host host = { NULL, bus_thread_random, bus_thread_re
 
 static bool bus_thread_load(bool *found, struct error *error)
 {
-    struct topology saved = { 0 };
+    struct topology saved = {};
     if (!nodes_conf_load(bus_thread.conf, &saved, found, error))
         return false;
     struct cluster_config config;
@@ -869,7 +869,7 @@ void bus_thread_stop(void)
 
 struct bus_thread_link bus_thread_link_state(uint64_t link)
 {
-    struct bus_thread_link state = { 0 };
+    struct bus_thread_link state = {};
     state.unsent = bus_unsent(bus_thread.bus, link, &state.allocated, &state.is_writing);
     return state;
 }

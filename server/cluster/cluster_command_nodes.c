@@ -12,7 +12,7 @@
 /* Writes the address as the C library does, so that one address always has the same text. */
 static bool cluster_normalize_ip(struct bytes text, char *ip)
 {
-    char given[ADDRESS_IP_MAX] = { 0 };
+    char given[ADDRESS_IP_MAX] = {};
     struct in6_addr binary;
     if (text.len >= sizeof(given))
         return false;
@@ -32,7 +32,7 @@ static bool cluster_is_port(int64_t port)
 bool cluster_meet(struct cluster *cluster, struct bytes ip, int64_t port, int64_t bus_port,
     int64_t now, struct error *error)
 {
-    struct address address = { 0 };
+    struct address address = {};
     cluster_begin_input(cluster, now);
     if (bus_port < 0)
         bus_port = port + ADDRESS_BUS_PORT_OFFSET;

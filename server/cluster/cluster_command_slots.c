@@ -8,7 +8,7 @@
 static bool cluster_check_ranges(struct cluster *cluster, const struct cluster_range *ranges,
     size_t count, bool adding, struct error *error)
 {
-    struct slot_set seen = { 0 };
+    struct slot_set seen = {};
     for (size_t i = 0; i < count; i++) {
         for (unsigned slot = ranges[i].first; slot <= ranges[i].last; slot++) {
             bool has_owner = cluster->slots.owner[slot] != NULL;

@@ -60,7 +60,7 @@ struct node_id cluster_random_id(struct cluster *cluster)
 {
     static const char digits[] = "0123456789abcdef";
     uint8_t bytes[NODE_ID_LEN / 2];
-    struct node_id id = { 0 };
+    struct node_id id = {};
     cluster->host.random(cluster->host.context, bytes, sizeof(bytes));
     for (size_t i = 0; i < sizeof(bytes); i++) {
         id.text[i * 2] = digits[bytes[i] >> 4];

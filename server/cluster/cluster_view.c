@@ -220,7 +220,7 @@ unsigned cluster_view_next_change(const uint16_t *by_slot, unsigned slot)
 
 void cluster_view_slots(const struct cluster_view *view, uint16_t node, struct slot_set *slots)
 {
-    *slots = (struct slot_set){ 0 };
+    *slots = (struct slot_set){};
     unsigned missing = view->nodes[node].slot_count;
     for (unsigned first = 0, end; first < SLOT_COUNT && missing > 0; first = end) {
         end = cluster_view_next_change(view->owner, first);

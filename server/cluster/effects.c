@@ -125,7 +125,7 @@ static void effects_release(struct queued_effect *item)
 {
     shared_bytes_release(item->bytes);
     free(item->owned);
-    *item = (struct queued_effect){ 0 };
+    *item = (struct queued_effect){};
 }
 
 size_t effects_waiting(const struct effects *effects)
@@ -136,7 +136,7 @@ size_t effects_waiting(const struct effects *effects)
 bool effects_next(struct effects *effects, struct cluster_effect *effect)
 {
     effects_release(&effects->given);
-    *effect = (struct cluster_effect){ 0 };
+    *effect = (struct cluster_effect){};
     if (effects->save) {
         effect->kind = CLUSTER_EFFECT_SAVE;
         effect->sync = effects->sync;
@@ -145,7 +145,7 @@ bool effects_next(struct effects *effects, struct cluster_effect *effect)
     }
     if (effects->slots_changed) {
         effects->given_slots = effects->changed;
-        effects->changed = (struct slot_set){ 0 };
+        effects->changed = (struct slot_set){};
         effects->slots_changed = false;
         effect->kind = CLUSTER_EFFECT_SLOTS;
         effect->slots = &effects->given_slots;
@@ -166,5 +166,5 @@ void effects_free(struct effects *effects)
     while (effects->head < effects->count)
         effects_release(&effects->items[effects->head++]);
     free(effects->items);
-    *effects = (struct effects){ 0 };
+    *effects = (struct effects){};
 }

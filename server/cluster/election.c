@@ -350,7 +350,7 @@ static int64_t election_get_pause(const struct cluster *cluster, const struct cl
 static struct election_rivals election_find_rivals(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
-    struct election_rivals rivals = { 0 };
+    struct election_rivals rivals = {};
     int64_t failed = cluster->myself->primary->fail_time;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
@@ -667,7 +667,7 @@ void election_check(struct cluster *cluster)
 {
     struct election *election = &cluster->election;
     int64_t timeout = election_get_timeout(cluster);
-    struct cluster_replication replication = { 0 };
+    struct cluster_replication replication = {};
     if (election_is_possible(cluster))
         replication = cluster->host.replication(cluster->host.context);
     uint64_t offset = election_get_offset(cluster, &replication);

@@ -3,8 +3,6 @@
 #ifndef SERVER_CLUSTER_ENDPOINT_H
 #define SERVER_CLUSTER_ENDPOINT_H
 
-#include <stdbool.h>
-
 enum { ENDPOINT_MAX = 300 };
 
 struct cluster_view_node;

@@ -91,7 +91,7 @@ void envelope_wrap(struct buffer *message)
 {
     if (message->len > CONTENT_MAX)
         return;
-    struct buffer out = { 0 };
+    struct buffer out = {};
     buffer_reserve(&out, message->len);
     buffer_append_text(&out, "RCmb");
     buffer_append_u32be(&out, 0);

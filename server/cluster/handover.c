@@ -335,7 +335,7 @@ enum handover_result handover_resolve_import(struct cluster *cluster, const stru
     cluster_begin_input(cluster, now);
     if (!node_is_primary(cluster->myself) || cluster->health.starting ||
         health_awaits_successor(cluster) || !lease_is_held(cluster)) {
-        *wait = (struct handover_wait){ 0 };
+        *wait = (struct handover_wait){};
         return HANDOVER_UNKNOWN;
     }
     if (!handover_is_left_behind(cluster, slots))
@@ -362,7 +362,7 @@ bool handover_is_epoch_far_ahead(uint64_t epoch, uint64_t earlier)
 
 void handover_delete_keys(struct cluster *cluster, const struct slot_set *slots, int64_t now)
 {
-    struct slot_set foreign = { 0 };
+    struct slot_set foreign = {};
     cluster_begin_input(cluster, now);
     if (!node_is_primary(cluster->myself) || cluster->manual_failover.deadline != 0)
         return;

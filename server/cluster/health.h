@@ -3,7 +3,6 @@
 #ifndef SERVER_CLUSTER_HEALTH_H
 #define SERVER_CLUSTER_HEALTH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cluster;

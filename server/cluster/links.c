@@ -236,5 +236,5 @@ void links_free(struct cluster *cluster)
     for (size_t i = 0; i < cluster->links.count; i++)
         free(cluster->links.items[i]);
     free(cluster->links.items);
-    cluster->links = (struct link_table){ 0 };
+    cluster->links = (struct link_table){};
 }

@@ -54,7 +54,7 @@ static void loading_notice_send(struct loading_progress progress)
     struct message_loading loading = { notice.id, (uint64_t)progress.offset,
         (uint64_t)progress.bytes, progress.keys, notice.is_replica };
     int64_t now = clock_monotonic_ms();
-    struct buffer message = { 0 };
+    struct buffer message = {};
     message_encode_loading(&loading, &message);
     for (size_t i = 0; i < notice.count; i++) {
         struct recipient *recipient = &notice.recipients[i];

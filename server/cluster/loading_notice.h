@@ -2,7 +2,6 @@
 #ifndef SERVER_CLUSTER_LOADING_NOTICE_H
 #define SERVER_CLUSTER_LOADING_NOTICE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct event_base;

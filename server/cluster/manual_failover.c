@@ -28,7 +28,7 @@ void manual_failover_end(struct cluster *cluster)
 {
     if (cluster->manual_failover.deadline != 0 && cluster->manual_failover.replica != NULL)
         effects_add(&cluster->effects, CLUSTER_EFFECT_UNPAUSE, 0, false);
-    cluster->manual_failover = (struct manual_failover){ 0 };
+    cluster->manual_failover = (struct manual_failover){};
 }
 
 /* The others ignore the requests of a node that they do not know as a replica. They may not have

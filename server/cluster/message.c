@@ -197,7 +197,7 @@ static void message_read_extension(const char *at, size_t len, struct message *m
         break;
     case EXTENSION_SHARD_ID:
         if (size >= NODE_ID_LEN && !message_get_id(data, &message->received_shard_id))
-            message->received_shard_id = (struct node_id){ 0 };
+            message->received_shard_id = (struct node_id){};
         break;
     case EXTENSION_BRIEFS:
         message_read_briefs(data, size, message);
@@ -382,7 +382,7 @@ bool message_decode(const void *data, size_t len, struct message *message, struc
 {
     const char *at = data;
     size_t stated;
-    *message = (struct message){ 0 };
+    *message = (struct message){};
     if (message_frame(data, len, &stated) != MESSAGE_FRAME_OK || stated != len)
         return error_set(error, "invalid message length: %zu bytes", len);
     if (message_get16(at + AT_VERSION) != PROTOCOL_VERSION)
@@ -447,7 +447,7 @@ bool message_next_forgotten(
 
 static void message_write_gossip_entry(const struct message_gossip *gossip, struct buffer *out)
 {
-    char ip[ADDRESS_IP_MAX] = { 0 };
+    char ip[ADDRESS_IP_MAX] = {};
     memcpy(ip, gossip->address.ip, strlen(gossip->address.ip));
     buffer_append(out, gossip->id.text, NODE_ID_LEN);
     buffer_append_u32be(out, gossip->ping_sent);
@@ -480,7 +480,7 @@ static void message_write_name(struct buffer *out, enum extension_type type, con
 
 static void message_write_briefs(const struct message *message, struct buffer *out)
 {
-    struct buffer data = { 0 };
+    struct buffer data = {};
     buffer_append_u64be(&data, message->digest);
     buffer_append_u16be(&data, (uint16_t)(message->briefs.len / MESSAGE_BRIEF_SIZE));
     buffer_append(&data, message->briefs.data, message->briefs.len);

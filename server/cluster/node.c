@@ -183,7 +183,7 @@ void nodes_free(struct node_table *table)
     for (size_t i = 0; i < table->count; i++)
         node_free(table->items[i]);
     free(table->items);
-    *table = (struct node_table){ 0 };
+    *table = (struct node_table){};
 }
 
 unsigned nodes_count_good_replicas(

@@ -428,7 +428,7 @@ void node_role_check(struct cluster *cluster)
             (address_equal(&role->address, &address) && role->data != PRIMARY_DATA_OTHER)))
         return;
     if (!is_known)
-        address = (struct address){ 0 };
+        address = (struct address){};
     effects_follow(&cluster->effects, &primary->id, &address, role->data);
     *role = (struct node_role){ .reported = true,
         .primary = primary->id,

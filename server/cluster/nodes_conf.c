@@ -207,7 +207,7 @@ static bool nodes_conf_parse(const struct nodes_conf *conf, struct bytes text,
 bool nodes_conf_load(
     struct nodes_conf *conf, struct topology *topology, bool *found, struct error *error)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     bool ok = nodes_conf_read(conf, &text, error);
     *found = ok && text.len > 0;
     if (*found)
@@ -301,7 +301,7 @@ static int nodes_conf_replace(
 /* Copies the text, with spaces before its last newline to make it at least `len` long. */
 static struct buffer nodes_conf_pad(struct bytes text, size_t len)
 {
-    struct buffer padded = { 0 };
+    struct buffer padded = {};
     buffer_printf(&padded, "%.*s%*s\n", (int)text.len - 1, text.data,
         len > text.len ? (int)(len - text.len) : 0, "");
     return padded;

@@ -61,7 +61,7 @@ static struct message outgoing_make_header(
 
 static struct shared_bytes *outgoing_encode(const struct message *message)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     message_encode(message, &out);
     struct shared_bytes *bytes = shared_bytes_create(buffer_bytes(&out));
     buffer_free(&out);
@@ -72,7 +72,7 @@ static struct shared_bytes *outgoing_encode(const struct message *message)
 static struct shared_bytes *outgoing_encode_compact(struct cluster *cluster,
     const struct cluster_link *link, struct message message, struct message_gossip *gossip)
 {
-    struct buffer out = { 0 }, briefs = { 0 };
+    struct buffer out = {}, briefs = {};
     gossip_shorten(cluster, link, &message, gossip, &briefs);
     message_encode(&message, &out);
     envelope_wrap(&out);

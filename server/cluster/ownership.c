@@ -466,7 +466,7 @@ void ownership_read_release(struct cluster *cluster, struct cluster_node *source
     const struct slot_set *claimed)
 {
     if (node_is_replica(source)) {
-        source->taken = (struct slot_set){ 0 };
+        source->taken = (struct slot_set){};
         return;
     }
     if (slot_set_is_subset(&source->taken, claimed))

@@ -65,7 +65,7 @@ static void receive_clear_address(struct cluster *cluster, struct cluster_node *
     cluster_log(
         cluster, LOG_DEBUG, "PONG contains mismatching sender ID. About node %s", node->id.text);
     node->flags |= NODE_NO_ADDRESS;
-    node->address = (struct address){ 0 };
+    node->address = (struct address){};
     node->other_port = 0;
     links_close_outbound(cluster, node);
     cluster_changed_saved(cluster);
@@ -406,7 +406,7 @@ bool receive_message(struct cluster *cluster, uint64_t id, const void *data, siz
     if (link == NULL)
         return false;
     struct bytes bytes = { data, len };
-    struct buffer content = { 0 };
+    struct buffer content = {};
     struct message message;
     struct error error;
     bool is_handled = false;

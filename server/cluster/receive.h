@@ -2,7 +2,6 @@
 #ifndef SERVER_CLUSTER_RECEIVE_H
 #define SERVER_CLUSTER_RECEIVE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

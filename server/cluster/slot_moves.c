@@ -54,10 +54,10 @@ static void slot_moves_write(const struct cluster *cluster, unsigned slot, struc
 void slot_moves_tell_changes(struct cluster *cluster)
 {
     struct slot_set slots = cluster->slot_moves.untold;
-    cluster->slot_moves = (struct slot_moves){ 0 };
+    cluster->slot_moves = (struct slot_moves){};
     if (!node_is_primary(cluster->myself) || cluster->myself->replica_count == 0)
         return;
-    struct buffer payload = { 0 };
+    struct buffer payload = {};
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(&slots, slot))
             slot_moves_write(cluster, slot, &payload);
@@ -71,7 +71,7 @@ void slot_moves_tell_all(struct cluster *cluster, struct cluster_node *node)
 {
     if (!slot_moves_is_my_replica(cluster, node))
         return;
-    struct buffer payload = { 0 };
+    struct buffer payload = {};
     buffer_printf(&payload, "*,");
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (cluster->slots.migrating_to[slot] != NULL ||

@@ -77,7 +77,7 @@ void withdrawal_tick(struct cluster *cluster)
 {
     struct withdrawal *withdrawal = &cluster->withdrawal;
     int64_t timeout = cluster->config.node_timeout;
-    struct cluster_replication disk = { 0 };
+    struct cluster_replication disk = {};
     if (cluster->config.failover_on_disk_failure && node_votes(cluster->myself))
         disk = cluster->host.replication(cluster->host.context);
     bool unfit = disk.disk_stalled_ms > timeout;

@@ -2,7 +2,6 @@
 #ifndef SERVER_CLUSTER_WITHDRAWAL_H
 #define SERVER_CLUSTER_WITHDRAWAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cluster;

@@ -25,7 +25,7 @@ struct user_list {
 static void acl_command_reply_user(void *arg, const char *name, const struct acl_user *user)
 {
     struct user_list *list = arg;
-    struct buffer line = { 0 };
+    struct buffer line = {};
     list->count++;
     if (list->names_only) {
         reply_bulk_text(list->reply, name);
@@ -64,7 +64,7 @@ static void acl_command_reply_rules(struct reply *reply, const char *name,
     const struct acl_selector *selector,
     void (*describe)(const struct acl_selector *selector, struct buffer *out))
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     describe(selector, &text);
     reply_bulk_text(reply, name);
     reply_bulk(reply, text.len ? buffer_bytes(&text) : BYTES(""));
@@ -116,7 +116,7 @@ static void acl_command_getuser(struct call *call)
     reply_bulk_text(reply, "passwords");
     reply_array(reply, user->password_count);
     for (size_t i = 0; i < user->password_count; i++) {
-        struct buffer digits = { 0 };
+        struct buffer digits = {};
         acl_describe_password(user->passwords[i], &digits);
         reply_bulk(reply, buffer_bytes(&digits));
         buffer_free(&digits);
@@ -311,7 +311,7 @@ static void acl_command_dryrun(struct call *call)
                argc < -entry->command->arity) {
         reply_error(call->reply, "wrong number of arguments for '%s' command", entry->name);
     } else {
-        struct buffer text = { 0 };
+        struct buffer text = {};
         struct acl_request request = { entry, argv, argc, call->database,
             store_databases(call->store) };
         enum acl_verdict verdict = acl_check(user, &request, &position);
@@ -440,7 +440,7 @@ enum {
 #define ROW(...) ROW_OF("server", __VA_ARGS__)
 
 static const struct command_arg acl_log_choices[] = { ARG("count", ARG_INTEGER),
-    TOKEN("reset", "RESET"), { 0 } };
+    TOKEN("reset", "RESET"), {} };
 
 static const struct command acl_subcommands[] = {
     ROW("cat", acl_command_cat, -2, ANYONE, "6.0.0", "O(1)",
@@ -480,11 +480,11 @@ static const struct command acl_subcommands[] = {
         "Lists the names of all users"),
     ROW("whoami", acl_command_whoami, 2, ANYONE, "6.0.0", "O(1)",
         "Returns the user name of this connection"),
-    { 0 },
+    {},
 };
 
 const struct command acl_commands[] = {
     ROW("acl", NULL, -2, 0, "6.0.0", "Depends on the subcommand",
         "Manages users and their permissions", .subcommands = acl_subcommands),
-    { 0 },
+    {},
 };

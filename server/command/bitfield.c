@@ -10,6 +10,7 @@
 #include "common/memory.h"
 #include "common/number.h"
 #include <ctype.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 
 enum action { GET, SET, INCREMENT, ACTIONS };
@@ -78,7 +79,7 @@ static bool bitfield_parse_operation(
         return true;
     request->writes = true;
     int64_t last;
-    if (__builtin_add_overflow(operation->offset, operation->bits - 1, &last))
+    if (ckd_add(&last, operation->offset, operation->bits - 1))
         last = INT64_MAX;
     if (request->last_written < last)
         request->last_written = last;
@@ -211,22 +212,22 @@ static void bitfield_ro(struct call *call)
 /* ---- The table ---- */
 
 static const struct command_arg get_args[] = { ARG("encoding", ARG_STRING),
-    ARG("offset", ARG_INTEGER), { 0 } };
+    ARG("offset", ARG_INTEGER), {} };
 static const struct command_arg set_args[] = { ARG("encoding", ARG_STRING),
-    ARG("offset", ARG_INTEGER), ARG("value", ARG_INTEGER), { 0 } };
+    ARG("offset", ARG_INTEGER), ARG("value", ARG_INTEGER), {} };
 static const struct command_arg increment_args[] = { ARG("encoding", ARG_STRING),
-    ARG("offset", ARG_INTEGER), ARG("increment", ARG_INTEGER), { 0 } };
+    ARG("offset", ARG_INTEGER), ARG("increment", ARG_INTEGER), {} };
 static const struct command_arg overflow_args[] = { TOKEN("wrap", "WRAP"), TOKEN("sat", "SAT"),
-    TOKEN("fail", "FAIL"), { 0 } };
+    TOKEN("fail", "FAIL"), {} };
 static const struct command_arg write_operation_args[] = { { "encoding_offset_value", ARG_BLOCK, 0,
                                                                "SET", 0, NULL, set_args },
-    { "encoding_offset_increment", ARG_BLOCK, 0, "INCRBY", 0, NULL, increment_args }, { 0 } };
+    { "encoding_offset_increment", ARG_BLOCK, 0, "INCRBY", 0, NULL, increment_args }, {} };
 static const struct command_arg write_args[] = { { "wrap_sat_fail", ARG_ONEOF, ARG_OPTIONAL,
                                                      "OVERFLOW", 0, NULL, overflow_args },
-    { "write_operation", ARG_ONEOF, 0, NULL, 0, NULL, write_operation_args }, { 0 } };
+    { "write_operation", ARG_ONEOF, 0, NULL, 0, NULL, write_operation_args }, {} };
 static const struct command_arg operation_args[] = { { "encoding_offset", ARG_BLOCK, 0, "GET", 0,
                                                          NULL, get_args },
-    { "write", ARG_BLOCK, 0, NULL, 0, NULL, write_args }, { 0 } };
+    { "write", ARG_BLOCK, 0, NULL, 0, NULL, write_args }, {} };
 
 /* BITFIELD is read-only if all its operations are GET, apart from any OVERFLOW. */
 static unsigned bitfield_key_flags(const struct bytes *argv, int argc)
@@ -255,5 +256,5 @@ const struct command bitfield_commands[] = {
         .args = ARGS(KEY_ARG,
             { "encoding_offset", ARG_BLOCK, ARG_OPTIONAL | ARG_MULTIPLE | ARG_MULTIPLE_TOKEN, "GET",
                 0, NULL, get_args }) },
-    { 0 }
+    {}
 };

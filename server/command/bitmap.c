@@ -10,6 +10,7 @@
 
 #include "common/memory.h"
 #include "common/number.h"
+#include <stdckdint.h>
 #include <stdlib.h>
 
 bool bitmap_parse_offset(struct call *call, int index, unsigned unit, int64_t *offset)
@@ -20,8 +21,7 @@ bool bitmap_parse_offset(struct call *call, int index, unsigned unit, int64_t *o
         text = (struct bytes){ text.data + 1, text.len - 1 };
         factor = unit;
     }
-    bool valid = number_parse(text, offset) && !__builtin_mul_overflow(*offset, factor, offset) &&
-                 *offset >= 0;
+    bool valid = number_parse(text, offset) && !ckd_mul(offset, *offset, factor) && *offset >= 0;
     if (valid && call_from_client(call))
         valid = *offset / 8 < config_number(CONFIG_PROTO_MAX_BULK_LEN);
     if (!valid)
@@ -310,15 +310,15 @@ static void bitmap_bitop(struct call *call)
 
 static const struct command_arg operation_args[] = { TOKEN("and", "AND"), TOKEN("or", "OR"),
     TOKEN("xor", "XOR"), TOKEN("not", "NOT"), TOKEN("diff", "DIFF"), TOKEN("diff1", "DIFF1"),
-    TOKEN("andor", "ANDOR"), TOKEN("one", "ONE"), { 0 } };
-static const struct command_arg unit_args[] = { TOKEN("byte", "BYTE"), TOKEN("bit", "BIT"), { 0 } };
+    TOKEN("andor", "ANDOR"), TOKEN("one", "ONE"), {} };
+static const struct command_arg unit_args[] = { TOKEN("byte", "BYTE"), TOKEN("bit", "BIT"), {} };
 static const struct command_arg count_range_args[] = { ARG("start", ARG_INTEGER),
     ARG("end", ARG_INTEGER), { "index_unit", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, "7.0.0", unit_args },
-    { 0 } };
+    {} };
 static const struct command_arg end_args[] = { ARG("end", ARG_INTEGER),
-    { "index_unit", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, "7.0.0", unit_args }, { 0 } };
+    { "index_unit", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, "7.0.0", unit_args }, {} };
 static const struct command_arg find_range_args[] = { ARG("start", ARG_INTEGER),
-    { "end_index", ARG_BLOCK, ARG_OPTIONAL, NULL, 0, NULL, end_args }, { 0 } };
+    { "end_index", ARG_BLOCK, ARG_OPTIONAL, NULL, 0, NULL, end_args }, {} };
 
 const struct command bitmap_commands[] = {
     { "bitcount", bitmap_bitcount, -2, CMD_READONLY, KEYS(ONE_KEY(KEY_RO | KEY_ACCESS)),
@@ -349,5 +349,5 @@ const struct command bitmap_commands[] = {
         .complexity = "O(1); O(N) if the string grows to N bytes",
         .summary = "Sets or clears the bit at an offset in a string, and returns its old value",
         .args = ARGS(KEY_ARG, ARG("offset", ARG_INTEGER), ARG("value", ARG_INTEGER)) },
-    { 0 }
+    {}
 };

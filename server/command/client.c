@@ -81,7 +81,7 @@ static void client_command_id(struct call *call)
 
 static void client_command_info(struct call *call)
 {
-    struct buffer line = { 0 };
+    struct buffer line = {};
     if (!call->in_exec)
         call->session->last_command = call->entry->id + 1;
     client_describe(&line, call->session, call->now);
@@ -176,19 +176,19 @@ enum {
 #define ROW(...) ROW_OF("connection", __VA_ARGS__)
 
 static const char *const varies[] = { "nondeterministic_output", NULL };
-static const struct command_arg on_off[] = { TOKEN("on", "ON"), TOKEN("off", "OFF"), { 0 } };
+static const struct command_arg on_off[] = { TOKEN("on", "ON"), TOKEN("off", "OFF"), {} };
 static const struct command_arg on_off_skip[] = { TOKEN("on", "ON"), TOKEN("off", "OFF"),
-    TOKEN("skip", "SKIP"), { 0 } };
+    TOKEN("skip", "SKIP"), {} };
 static const struct command_arg pause_modes[] = { TOKEN("write", "WRITE"), TOKEN("all", "ALL"),
-    { 0 } };
+    {} };
 static const struct command_arg unblock_reasons[] = { TOKEN("timeout", "TIMEOUT"),
-    TOKEN("error", "ERROR"), { 0 } };
+    TOKEN("error", "ERROR"), {} };
 static const struct command_arg info_choices[] = { WITH("libname", ARG_STRING, "LIB-NAME"),
-    WITH("libver", ARG_STRING, "LIB-VER"), { 0 } };
-static const struct command_arg yes_no[] = { TOKEN("yes", "YES"), TOKEN("no", "NO"), { 0 } };
+    WITH("libver", ARG_STRING, "LIB-VER"), {} };
+static const struct command_arg yes_no[] = { TOKEN("yes", "YES"), TOKEN("no", "NO"), {} };
 static const struct command_arg types[] = { TOKEN("normal", "NORMAL"), TOKEN("master", "MASTER"),
     TOKEN("primary", "PRIMARY"), TOKEN("slave", "SLAVE"), TOKEN("replica", "REPLICA"),
-    TOKEN("pubsub", "PUBSUB"), { 0 } };
+    TOKEN("pubsub", "PUBSUB"), {} };
 static const struct command_arg filters[] = {
     { "client-id", ARG_INTEGER, ARG_OPTIONAL | ARG_MULTIPLE, "ID", 0, NULL, NULL },
     { "client-type", ARG_ONEOF, ARG_OPTIONAL, "TYPE", 0, NULL, types },
@@ -217,10 +217,10 @@ static const struct command_arg filters[] = {
     OPTION("db", ARG_INTEGER, "NOT-DB", "9.0.0"),
     OPTION("capa", ARG_STRING, "NOT-CAPA", "9.0.0"),
     OPTION("ip", ARG_STRING, "NOT-IP", "9.0.0"),
-    { 0 },
+    {},
 };
 static const struct command_arg kill_forms[] = { ARG("ip:port", ARG_STRING),
-    { "new-format", ARG_BLOCK, 0, NULL, 0, NULL, filters }, { 0 } };
+    { "new-format", ARG_BLOCK, 0, NULL, 0, NULL, filters }, {} };
 
 static const struct command client_subcommands[] = {
     ROW("caching", client_command_caching, 3, ANYONE, "6.0.0", "O(1)",
@@ -297,11 +297,11 @@ static const struct command client_subcommands[] = {
         "Returns the tracking options of this connection"),
     ROW("unpause", client_command_unpause, 2, ADMIN | CMD_AFTER_PARKED, "6.2.0",
         "O(N), N paused clients", "Ends a pause and lets the delayed commands run"),
-    { 0 },
+    {},
 };
 
 const struct command client_commands[] = {
     ROW("client", NULL, -2, CMD_KEEPS_CACHING, "2.4.0", "Depends on the subcommand",
         "Manages client connections", .subcommands = client_subcommands),
-    { 0 },
+    {},
 };

@@ -235,7 +235,7 @@ static bool client_filter_test_database(
 static bool client_filter_test_flags(
     const struct filter_value *value, struct filter_subject subject)
 {
-    struct buffer flags = { 0 };
+    struct buffer flags = {};
     client_append_flags(&flags, subject.session);
     bool has = client_filter_has_letters(buffer_bytes(&flags), buffer_bytes(&value->text));
     buffer_free(&flags);

@@ -74,7 +74,7 @@ static int client_list_compare(const void *a, const void *b)
 /* The workers have written their clients one after another; clients expect the oldest first. */
 static void client_list_reply_lines(struct reply *reply, const struct client_search *search)
 {
-    struct buffer sorted = { 0 };
+    struct buffer sorted = {};
     if (search->count > 0)
         qsort(search->lines, search->count, sizeof(search->lines[0]), client_list_compare);
     buffer_reserve(&sorted, search->text.len);

@@ -10,6 +10,7 @@
 
 #include "common/memory.h"
 #include "common/number.h"
+#include <stdckdint.h>
 #include <stdlib.h>
 
 static atomic_uint
@@ -34,7 +35,7 @@ static void client_pause_begin(void *arg)
     enum { AGAIN_MS = 5 }; /* background threads are scarce, so none waits for scripts */
     struct pause_order *order = arg;
     int64_t until_ms;
-    if (__builtin_add_overflow(clock_boot_ms(), order->length_ms, &until_ms))
+    if (ckd_add(&until_ms, clock_boot_ms(), order->length_ms))
         until_ms = INT64_MAX;
     if (order->unpauses != atomic_load(&unpauses)) {
         pause_give_up(PAUSE_CLIENT);
@@ -61,8 +62,7 @@ void client_command_pause(struct call *call)
         reply_error(call->reply, "CLIENT PAUSE mode must be WRITE or ALL");
         return;
     }
-    if (!number_parse(call->argv[2], &timeout) ||
-        __builtin_add_overflow(timeout, call->now, &until)) {
+    if (!number_parse(call->argv[2], &timeout) || ckd_add(&until, timeout, call->now)) {
         reply_error(call->reply, "timeout is not an integer or out of range");
         return;
     }

@@ -48,7 +48,7 @@ static void cluster_command_nodes(struct call *call)
     const struct cluster_view *view = cluster_command_hold_view(call);
     if (!view)
         return;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     cluster_view_render_nodes(view, redirect_client_kind(call->session), &text);
     current_view_release(view);
     reply_verbatim(call->reply, "txt", buffer_bytes(&text));
@@ -60,7 +60,7 @@ static void cluster_command_info(struct call *call)
     const struct cluster_view *view = cluster_command_hold_view(call);
     if (!view)
         return;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     cluster_view_render_info(view, bus_thread_links_closed(), bus_thread_has_unsaved_conf(), &text);
     current_view_release(view);
     job_watch_write_count(&text);
@@ -90,7 +90,7 @@ static void cluster_command_replicas(struct call *call)
         for (uint16_t i = 0; i < view->node_count; i++) {
             if (view->nodes[i].primary != primary)
                 continue;
-            struct buffer line = { 0 };
+            struct buffer line = {};
             cluster_view_render_node(view, i, redirect_client_kind(call->session), &line);
             reply_bulk(call->reply, buffer_bytes(&line));
             buffer_free(&line);
@@ -150,7 +150,7 @@ static void cluster_command_getkeysinslot(struct call *call)
     if (!cluster_command_check_keys_known(call, slot))
         return;
     struct reply_mark mark = reply_deferred(call->reply);
-    struct slot_scan scan = { 0 };
+    struct slot_scan scan = {};
     int64_t count = 0;
     for (uint64_t position = 0; position < TABLE_SCAN_END && count < max;) {
         call_lock_slot(call, slot);
@@ -383,33 +383,31 @@ enum {
 
 static const char *const varies[] = { "nondeterministic_output", NULL };
 static const struct command_arg range_args[] = { ARG("start-slot", ARG_INTEGER),
-    ARG("end-slot", ARG_INTEGER), { 0 } };
+    ARG("end-slot", ARG_INTEGER), {} };
 static const struct command_arg migration_args[] = { { "range", ARG_BLOCK, ARG_MULTIPLE,
                                                          "SLOTSRANGE", 0, NULL, range_args },
-    WITH("node-id", ARG_STRING, "NODE"), { 0 } };
+    WITH("node-id", ARG_STRING, "NODE"), {} };
 static const struct command_arg task_args[] = { WITH("task-id", ARG_STRING, "ID"),
-    TOKEN("all", "ALL"), { 0 } };
+    TOKEN("all", "ALL"), {} };
 static const struct command_arg task_verbs[] = { { "import", ARG_BLOCK, ARG_MULTIPLE, "IMPORT", 0,
                                                      NULL, range_args },
     { "cancel", ARG_ONEOF, 0, "CANCEL", 0, NULL, task_args },
-    { "status", ARG_ONEOF, 0, "STATUS", 0, NULL, task_args }, { 0 } };
+    { "status", ARG_ONEOF, 0, "STATUS", 0, NULL, task_args }, {} };
 static const struct command_arg failover_args[] = { TOKEN("force", "FORCE"),
-    TOKEN("takeover", "TAKEOVER"), { 0 } };
+    TOKEN("takeover", "TAKEOVER"), {} };
 static const struct command_arg flush_args[] = { TOKEN("async", "ASYNC"), TOKEN("sync", "SYNC"),
-    { 0 } };
-static const struct command_arg reset_args[] = { TOKEN("hard", "HARD"), TOKEN("soft", "SOFT"),
-    { 0 } };
+    {} };
+static const struct command_arg reset_args[] = { TOKEN("hard", "HARD"), TOKEN("soft", "SOFT"), {} };
 static const struct command_arg setslot_args[] = { WITH("node-id", ARG_STRING, "IMPORTING"),
     WITH("node-id", ARG_STRING, "MIGRATING"), WITH("node-id", ARG_STRING, "NODE"),
-    TOKEN("stable", "STABLE"), { 0 } };
+    TOKEN("stable", "STABLE"), {} };
 
-static const struct command_arg order_args[] = { TOKEN("asc", "ASC"), TOKEN("desc", "DESC"),
-    { 0 } };
+static const struct command_arg order_args[] = { TOKEN("asc", "ASC"), TOKEN("desc", "DESC"), {} };
 static const struct command_arg orderby_args[] = { ARG("metric", ARG_STRING),
-    OPTION("limit", ARG_INTEGER, "LIMIT", NULL), CHOICE("order", ARG_OPTIONAL, order_args), { 0 } };
+    OPTION("limit", ARG_INTEGER, "LIMIT", NULL), CHOICE("order", ARG_OPTIONAL, order_args), {} };
 static const struct command_arg slot_stats_args[] = { { "slotsrange", ARG_BLOCK, 0, "SLOTSRANGE", 0,
                                                           NULL, range_args },
-    { "orderby", ARG_BLOCK, 0, "ORDERBY", 0, NULL, orderby_args }, { 0 } };
+    { "orderby", ARG_BLOCK, 0, "ORDERBY", 0, NULL, orderby_args }, {} };
 
 #define ROW(...) ROW_OF("cluster", __VA_ARGS__)
 
@@ -521,7 +519,7 @@ static const struct command cluster_subcommands[] = {
         CMD_ADMIN | CMD_NOSCRIPT | CMD_STALE | CMD_REPLICATED | CMD_ALL_SLOTS, "8.4.0",
         "O(N), N slots", "Carries an atomic slot migration between nodes; not for clients",
         .is_internal = true),
-    { 0 },
+    {},
 };
 
 const struct command cluster_commands[] = {
@@ -535,5 +533,5 @@ const struct command cluster_commands[] = {
     ROW("asking", cluster_command_asking, 1, CMD_FAST | CMD_KEEPS_ASKING, "3.0.0", "O(1)",
         "Allows the next command to use a slot that this node is importing",
         .categories = "@connection"),
-    { 0 },
+    {},
 };

@@ -34,7 +34,7 @@ static bool cluster_migration_parse_slots(
 
 static bool cluster_migration_import(struct call *call, struct error *error)
 {
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     struct node_id name;
     if (!cluster_migration_parse_slots(call, &slots, error) ||
         !import_request_start(&slots, &name, error))
@@ -88,7 +88,7 @@ static const char *cluster_migration_state_name(const struct slot_job *job)
 static void cluster_migration_reply_job(struct reply *reply, const struct slot_job *job)
 {
     const struct slot_job_spec *spec = &job->spec;
-    struct buffer ranges = { 0 };
+    struct buffer ranges = {};
     slot_job_append_ranges(&ranges, &spec->slots);
     buffer_terminate(&ranges);
     const char *const texts[][2] = { { "id", spec->name.text }, { "slots", ranges.data },

@@ -41,7 +41,7 @@ static void cluster_slot_stats_measure_entry(void *arg, table_cell *cell)
 static uint64_t cluster_slot_stats_memory(struct slot *slot)
 {
     enum { SAMPLE = 16 };
-    struct entry_sum sum = { 0 };
+    struct entry_sum sum = {};
     if (slot->table.used == 0)
         return 0;
     store_scan(slot, 0, SAMPLE, cluster_slot_stats_measure_entry, &sum);

@@ -202,7 +202,7 @@ static void command_command_reply_tips(struct reply *reply, const char *const *t
 static void command_command_reply_entry(
     struct reply *reply, const struct command *command, const struct command *parent)
 {
-    struct buffer name = { 0 };
+    struct buffer name = {};
     buffer_printf(&name, "%s%s%s", parent ? parent->name : "", parent ? "|" : "", command->name);
     struct key_range range = command_command_key_range(command->keys);
     reply_array(reply, 10);
@@ -390,13 +390,13 @@ static void command_command_getkeysandflags(struct call *call)
 
 static const char *const in_any_order[] = { "nondeterministic_output_order", NULL };
 static const struct command_arg name_args[] = {
-    { .name = "command-name", .type = ARG_STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE }, { 0 }
+    { .name = "command-name", .type = ARG_STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE }, {}
 };
 static const struct command_arg filter_args[] = {
     { .name = "module-name", .type = ARG_STRING, .token = "MODULE" },
     { .name = "category", .type = ARG_STRING, .token = "ACLCAT" },
     { .name = "pattern", .type = ARG_PATTERN, .token = "PATTERN" },
-    { 0 },
+    {},
 };
 static const struct command_arg list_args[] = {
     { .name = "filterby",
@@ -404,10 +404,10 @@ static const struct command_arg list_args[] = {
         .flags = ARG_OPTIONAL,
         .token = "FILTERBY",
         .args = filter_args },
-    { 0 },
+    {},
 };
 static const struct command_history info_history[] = {
-    { "7.0.0", "Returns all commands when no name is given" }, { 0 }
+    { "7.0.0", "Returns all commands when no name is given" }, {}
 };
 
 #define COMMON .flags = CMD_LOADING | CMD_STALE, .categories = "@connection", .group = "server"
@@ -470,7 +470,7 @@ static const struct command command_subcommands[] = {
         .complexity = "O(N) where N is the number of commands",
         .tips = in_any_order,
         .args = list_args },
-    { 0 },
+    {},
 };
 
 const struct command command_commands[] = {
@@ -483,5 +483,5 @@ const struct command command_commands[] = {
         .complexity = "O(N) where N is the number of commands",
         .tips = in_any_order,
         .subcommands = command_subcommands },
-    { 0 },
+    {},
 };

@@ -86,7 +86,7 @@ static void command_docs_reply_history(struct reply *reply, const struct command
 static void command_docs_reply_command(
     struct reply *reply, const struct command *command, const struct command *parent)
 {
-    struct buffer name = { 0 };
+    struct buffer name = {};
     buffer_printf(&name, "%s%s%s", parent ? parent->name : "", parent ? "|" : "", command->name);
     reply_bulk(reply, buffer_bytes(&name));
     buffer_free(&name);

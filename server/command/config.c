@@ -191,21 +191,17 @@ static void config_command_resetstat(struct call *call)
 
 static const char *const set_tips[] = { "request_policy:all_nodes", "response_policy:all_succeeded",
     NULL };
-static const struct command_arg get_inner[] = { { .name = "parameter", .type = ARG_STRING },
-    { 0 } };
+static const struct command_arg get_inner[] = { { .name = "parameter", .type = ARG_STRING }, {} };
 static const struct command_arg get_args[] = {
-    { .name = "parameter", .type = ARG_BLOCK, .flags = ARG_MULTIPLE, .args = get_inner }, { 0 }
+    { .name = "parameter", .type = ARG_BLOCK, .flags = ARG_MULTIPLE, .args = get_inner }, {}
 };
 static const struct command_arg set_inner[] = { { .name = "parameter", .type = ARG_STRING },
-    { .name = "value", .type = ARG_STRING }, { 0 } };
+    { .name = "value", .type = ARG_STRING }, {} };
 static const struct command_arg set_args[] = {
-    { .name = "parameter_value", .type = ARG_BLOCK, .flags = ARG_MULTIPLE, .args = set_inner },
-    { 0 }
+    { .name = "parameter_value", .type = ARG_BLOCK, .flags = ARG_MULTIPLE, .args = set_inner }, {}
 };
-static const struct command_history get_history[] = { { "7.0.0", "Takes several patterns" },
-    { 0 } };
-static const struct command_history set_history[] = { { "7.0.0", "Takes several directives" },
-    { 0 } };
+static const struct command_history get_history[] = { { "7.0.0", "Takes several patterns" }, {} };
+static const struct command_history set_history[] = { { "7.0.0", "Takes several directives" }, {} };
 
 #define COMMON .group = "server", .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE
 #define PARKING COMMON | CMD_PARKS
@@ -246,7 +242,7 @@ static const struct command config_subcommands[] = {
         .tips = set_tips,
         .args = set_args,
         .history = set_history },
-    { 0 },
+    {},
 };
 
 const struct command config_commands[] = {
@@ -257,5 +253,5 @@ const struct command config_commands[] = {
         .summary = "Shows and changes the configuration",
         .complexity = "Depends on the subcommand.",
         .subcommands = config_subcommands },
-    { 0 },
+    {},
 };

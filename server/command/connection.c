@@ -178,10 +178,10 @@ enum {
 };
 
 static const struct command_arg hello_auth[] = { ARG("username", ARG_STRING),
-    ARG("password", ARG_STRING), { 0 } };
+    ARG("password", ARG_STRING), {} };
 static const struct command_arg hello_args[] = { ARG("protover", ARG_INTEGER),
     { "username_password", ARG_BLOCK, ARG_OPTIONAL, "AUTH", 0, NULL, hello_auth },
-    OPTION("clientname", ARG_STRING, "SETNAME", NULL), { 0 } };
+    OPTION("clientname", ARG_STRING, "SETNAME", NULL), {} };
 
 const struct command connection_commands[] = {
     { "ping", connection_command_ping, -1, CMD_FAST | CMD_NEEDS_DISK | CMD_WHILE_SUBSCRIBED,
@@ -217,5 +217,5 @@ const struct command connection_commands[] = {
         .since = "2.6.0", .complexity = "O(1)",
         .summary = "Returns the server time in seconds and microseconds",
         .tips = TIPS("nondeterministic_output") },
-    { 0 },
+    {},
 };

@@ -170,5 +170,5 @@ const struct command databases_commands[] = {
         .complexity = "O(slots), plus O(N) for N clients that watch or wait for keys in them",
         .summary = "Swaps two databases",
         .args = ARGS(ARG("index1", ARG_INTEGER), ARG("index2", ARG_INTEGER)) },
-    { 0 }
+    {}
 };

@@ -31,7 +31,7 @@ static const struct debug_subcommand debug_own_subcommands[] = {
     { "sleep", debug_sleep, 3, 3, "SLEEP <seconds>",
         "    Stops the whole server for that time. Fractions of a second are allowed." },
     { "help", debug_help, 2, 2, "HELP", "    Prints this help." },
-    { 0 },
+    {},
 };
 
 static const struct debug_subcommand *const debug_subcommand_tables[] = { debug_value_subcommands,
@@ -91,6 +91,6 @@ const struct command debug_commands[] = {
         .summary = "Provides subcommands for testing the server and its clients",
         .is_internal = true,
         .complexity = "Depends on the subcommand" },
-    { 0 },
+    {},
 };
 /* clang-format on */

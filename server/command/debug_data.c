@@ -65,7 +65,7 @@ static void debug_populate_run(void *arg)
     static pthread_mutex_t one = PTHREAD_MUTEX_INITIALIZER;
     static struct turn_runner *runner; /* guarded by `one` */
     struct populate *populate = arg;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     pthread_mutex_lock(&one);
     if (!runner)
         runner = turn_runner_create();
@@ -153,7 +153,7 @@ static void debug_aof_flush_sleep(struct call *call)
 
 bool debug_is_on(struct bytes word)
 {
-    char digits[NUMBER_TEXT_MAX + 1] = { 0 };
+    char digits[NUMBER_TEXT_MAX + 1] = {};
     memcpy(digits, word.data, word.len < NUMBER_TEXT_MAX ? word.len : NUMBER_TEXT_MAX);
     return atoi(digits) != 0;
 }
@@ -215,5 +215,5 @@ const struct debug_subcommand debug_data_subcommands[] = {
         "    With 1, the checksums of RDB files and RESTORE payloads are not verified." },
     { "set-disable-deny-scripts", debug_set_disable_deny_scripts, 3, 3,
         "SET-DISABLE-DENY-SCRIPTS <0|1>", "    With 1, scripts may call all commands." },
-    { 0 },
+    {},
 };

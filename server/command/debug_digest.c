@@ -85,7 +85,7 @@ static void debug_digest_zset(struct digest *digest, const struct entry *entry)
     struct zset_element element;
     zset_walk(&zset, 0, false, &cursor);
     while (zset_next(&cursor, &element)) {
-        struct digest one = { { 0 } };
+        struct digest one = {};
         char score[64];
         int len = snprintf(score, sizeof(score), "%.17g", element.score);
         debug_digest_mix(&one, element.member);
@@ -100,7 +100,7 @@ static void debug_digest_hash(struct digest *digest, const struct entry *entry)
     struct hash_iterator iterator = hash_iterate(&hash);
     struct hash_pair pair;
     while (hash_next(&iterator, &pair)) {
-        struct digest one = { { 0 } };
+        struct digest one = {};
         debug_digest_mix(&one, pair.field);
         debug_digest_mix(&one, pair.value);
         if (pair.expiry != EXPIRY_NEVER)
@@ -131,7 +131,7 @@ static void debug_digest_stream(struct digest *digest, const struct entry *entry
 
 static void debug_digest_json(struct digest *digest, const struct entry *entry)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     json_write_buffer(&text, json_from_pointer(entry_value(entry)));
     debug_digest_mix(digest, buffer_bytes(&text));
     buffer_free(&text);
@@ -171,7 +171,7 @@ static void debug_digest_value(struct call *call)
 {
     reply_array(call->reply, (size_t)call->argc - 2);
     for (int i = 2; i < call->argc; i++) {
-        struct digest digest = { { 0 } };
+        struct digest digest = {};
         struct key key;
         if (debug_lock_key(call, i, false, &key)) {
             debug_digest_entry(&digest, key.entry);
@@ -186,7 +186,7 @@ static void debug_digest_value(struct call *call)
 static void debug_digest_cell(void *arg, table_cell *cell)
 {
     const struct entry *entry = table_cell_entry(cell);
-    struct digest one = { { 0 } };
+    struct digest one = {};
     debug_digest_mix(&one, entry_key(entry));
     debug_digest_entry(&one, entry);
     debug_digest_add_digest(arg, &one);
@@ -246,7 +246,7 @@ static void debug_digest_run(void *arg)
 static void debug_digest(struct call *call)
 {
     if (call->in_exec || !async_reply_is_possible(call)) {
-        struct digest digest = { { 0 } };
+        struct digest digest = {};
         debug_digest_store(call->store, call, &digest);
         debug_digest_reply(call->reply, &digest);
         return;
@@ -262,5 +262,5 @@ const struct debug_subcommand debug_digest_subcommands[] = {
         "    A hash of the whole data set: equal data gives equal hashes." },
     { "digest-value", debug_digest_value, 2, 0, "DIGEST-VALUE <key> [<key> ...]",
         "    A hash of the value of each key." },
-    { 0 },
+    {},
 };

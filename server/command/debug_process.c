@@ -87,7 +87,7 @@ static void debug_crash_and_recover(struct call *call)
 static void debug_restart_refused(void *arg)
 {
     restart_after_shutdown(-1);
-    struct buffer resp = { 0 };
+    struct buffer resp = {};
     buffer_append_text(&resp, "-ERR failed to restart the server. Check server logs.\r\n");
     async_reply_send(arg, resp);
 }
@@ -262,5 +262,5 @@ const struct debug_subcommand debug_process_subcommands[] = {
         "    Returns or sets a numeric option of the allocator." },
     { "mallctl-str", debug_mallctl_str, 3, 4, "MALLCTL-STR <key> [<val>]",
         "    Returns or sets a text option of the allocator." },
-    { 0 },
+    {},
 };

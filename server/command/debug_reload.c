@@ -131,5 +131,5 @@ const struct debug_subcommand debug_reload_subcommands[] = {
         "file; NOFLUSH: keeps the keys; MERGE: replaces keys that exist." },
     { "loadaof", debug_loadaof, 2, 2, "LOADAOF",
         "    Brings the append-only file up to date, deletes all keys and loads the file." },
-    { 0 },
+    {},
 };

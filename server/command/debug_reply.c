@@ -155,7 +155,7 @@ static void debug_error(struct call *call)
     for (size_t i = 0; i < text.len; i++)
         if (line[i] == '\r' || line[i] == '\n')
             line[i] = ' ';
-    struct buffer resp = { 0 };
+    struct buffer resp = {};
     buffer_append_char(&resp, '-');
     buffer_append(&resp, line, text.len);
     buffer_append_text(&resp, "\r\n");
@@ -223,5 +223,5 @@ const struct debug_subcommand debug_reply_subcommands[] = {
         "    Matches random patterns against random strings." },
     { "stringmatch-len", debug_stringmatch_len, 4, 4, "STRINGMATCH-LEN <length> <pattern>",
         "    Checks whether a string of that many 'a's matches the pattern." },
-    { 0 },
+    {},
 };

@@ -162,7 +162,7 @@ static void debug_htstats(struct call *call)
         reply_error(call->reply, "Out of range database");
         return;
     }
-    struct table_figures figures = { 0 };
+    struct table_figures figures = {};
     uint64_t timed = 0;
     for (unsigned number = 0; number < SLOT_COUNT; number++) {
         struct slot *slot = store_slot(call->store, (unsigned)database, number);
@@ -175,7 +175,7 @@ static void debug_htstats(struct call *call)
         timed += slot->expires;
         call_unlock_slot(call, slot);
     }
-    struct buffer text = { 0 };
+    struct buffer text = {};
     buffer_append_text(&text, "[Dictionary HT]\n");
     debug_append_tables(&figures, &text);
     buffer_printf(
@@ -192,7 +192,7 @@ static void debug_htstats_key(struct call *call)
         return;
     const struct dict *dict = type_dict(
         (enum type_id)key.entry->type, (enum encoding)key.entry->encoding, entry_value(key.entry));
-    struct buffer text = { 0 };
+    struct buffer text = {};
     if (dict)
         buffer_printf(&text, " number of elements: %zu\n bytes with all elements: %zu\n",
             dict->count, dict_memory(dict));
@@ -255,5 +255,5 @@ const struct debug_subcommand debug_value_subcommands[] = {
         "    Shows the lengths and sizes of a key and its string." },
     { "structsize", debug_structsize, 2, 2, "STRUCTSIZE",
         "    Shows the sizes of C structures of the server." },
-    { 0 },
+    {},
 };

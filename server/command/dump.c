@@ -12,6 +12,7 @@
 
 #include "common/memory.h"
 #include "common/number.h"
+#include <stdckdint.h>
 #include <stdlib.h>
 
 static void dump_command(struct call *call)
@@ -147,7 +148,7 @@ static bool dump_parse_expiry(struct call *call, bool absolute, int64_t *expiry)
         return false;
     }
     *expiry = ttl > 0 ? ttl : ENTRY_NO_EXPIRY;
-    if (ttl > 0 && !absolute && __builtin_add_overflow(ttl, call->now, expiry))
+    if (ttl > 0 && !absolute && ckd_add(expiry, ttl, call->now))
         *expiry = INT64_MAX;
     return true;
 }
@@ -225,5 +226,5 @@ const struct command dump_commands[] = {
         "Creates a key from a value that DUMP has serialized", false),
     RESTORE_ROW("restore-asking", CMD_ASKING, "@keyspace @dangerous", "server", "3.0.0",
         "Does the same as RESTORE, even in a slot that is being imported; MIGRATE sends it", true),
-    { 0 }
+    {}
 };

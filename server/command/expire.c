@@ -10,6 +10,7 @@
 #include "server/request/condition.h"
 
 #include "common/number.h"
+#include <stdckdint.h>
 
 enum expire_option { EXPIRE_NX = 1, EXPIRE_XX = 2, EXPIRE_GT = 4, EXPIRE_LT = 8 };
 
@@ -51,7 +52,7 @@ static bool expire_parse_time(struct call *call, int64_t unit, int64_t base, int
 {
     if (!call_integer(call, 2, when))
         return false;
-    if (__builtin_mul_overflow(*when, unit, when) || __builtin_add_overflow(*when, base, when)) {
+    if (ckd_mul(when, *when, unit) || ckd_add(when, *when, base)) {
         reply_error(call->reply, "invalid expire time in '%s' command", call->entry->name);
         return false;
     }
@@ -180,7 +181,7 @@ static void expire_pexpiretime(struct call *call)
 enum { WRITE = CMD_WRITE | CMD_FAST, READ = CMD_READONLY | CMD_FAST };
 
 static const struct command_arg condition_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"),
-    TOKEN("gt", "GT"), TOKEN("lt", "LT"), { 0 } };
+    TOKEN("gt", "GT"), TOKEN("lt", "LT"), {} };
 
 #define EXPIRE_ROW(name, run, of, since_text, summary_text, time)                                  \
     { name, run, -3, WRITE, KEYS(ONE_KEY(KEY_RW | KEY_UPDATE)), .group = "generic",                \
@@ -220,4 +221,4 @@ const struct command expire_commands[] = { EXPIRE_ROW("expire", expire_command, 
         .tips = TIPS("nondeterministic_output"),
         .history = HISTORY({ "2.8.0", "Returns -2 if the key does not exist" }),
         .args = ARGS(KEY_ARG) },
-    { 0 } };
+    {} };

@@ -60,7 +60,7 @@ static void flush_choose_databases(struct call *call, bool all, struct flush *fl
 
 static void flush_stop_migrations(const struct call *call, const struct flush *flush)
 {
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     if (flush->slot_count >= SLOT_COUNT)
         slot_set_add_range(&slots, 0, SLOT_COUNT - 1);
     else
@@ -366,7 +366,7 @@ void flush_flushslot(struct call *call)
 
 static const struct command_arg mode_args[] = { { "async", ARG_PURE_TOKEN, 0, "ASYNC", 0, "4.0.0",
                                                     NULL },
-    { "sync", ARG_PURE_TOKEN, 0, "SYNC", 0, "6.2.0", NULL }, { 0 } };
+    { "sync", ARG_PURE_TOKEN, 0, "SYNC", 0, "6.2.0", NULL }, {} };
 
 #define FLUSH_ROW(name, run, use, complexity_text, summary_text)                                   \
     { name, run, -1, CMD_WRITE | CMD_ALL_SLOTS, .categories = "@keyspace @dangerous",              \
@@ -383,5 +383,5 @@ const struct command flush_commands[] = {
     FLUSH_ROW("flushdb", flush_flushdb, DATABASE_CURRENT,
         "O(N), N keys in the database; other clients wait for O(slots) only",
         "Deletes the keys of the current database"),
-    { 0 }
+    {}
 };

@@ -265,5 +265,5 @@ const struct command generic_commands[] = {
         .summary = "Deletes keys, and frees their memory in the background",
         .tips = TIPS("request_policy:multi_shard", "response_policy:agg_sum"),
         .args = ARGS({ "key", ARG_KEY, ARG_MULTIPLE, NULL, 0, NULL, NULL }) },
-    { 0 }
+    {}
 };

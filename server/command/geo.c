@@ -64,7 +64,7 @@ static void geo_add_members(struct call *call, struct zset_addition *addition, i
 
 static void geo_geoadd(struct call *call)
 {
-    struct zset_addition addition = { 0 };
+    struct zset_addition addition = {};
     int first = 2;
     for (; first < call->argc; first++) {
         struct bytes word = call->argv[first];
@@ -158,9 +158,9 @@ static void geo_geopos(struct call *call)
 
 /* ---- The table ---- */
 
-static const struct command_arg condition_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"), { 0 } };
+static const struct command_arg condition_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"), {} };
 static const struct command_arg longitude_latitude_member_args[] = { ARG("longitude", ARG_DOUBLE),
-    ARG("latitude", ARG_DOUBLE), ARG("member", ARG_STRING), { 0 } };
+    ARG("latitude", ARG_DOUBLE), ARG("member", ARG_STRING), {} };
 
 const struct command geo_commands[] = {
     { "geoadd", geo_geoadd, -5, CMD_WRITE | CMD_DENYOOM, KEYS(ONE_KEY(KEY_RW | KEY_UPDATE)),
@@ -186,5 +186,5 @@ const struct command geo_commands[] = {
         .member = 2, .since = "3.2.0", .complexity = "O(M) for M given members",
         .summary = "Returns the coordinates of the given members",
         .args = ARGS(KEY_ARG, ARG_MANY("member", ARG_STRING)) },
-    { 0 }
+    {}
 };

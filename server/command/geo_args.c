@@ -35,7 +35,7 @@ bool geo_parse_unit(struct call *call, struct bytes word, double *metres)
 }
 
 const struct command_arg geo_unit_args[] = { TOKEN("m", "M"), TOKEN("km", "KM"), TOKEN("ft", "FT"),
-    TOKEN("mi", "MI"), { 0 } };
+    TOKEN("mi", "MI"), {} };
 
 /* ---- Replies ---- */
 

@@ -486,25 +486,24 @@ static void geo_georadiusbymember_ro(struct call *call)
 
 /* redis-server's COMMAND DOCS gives the version that added ANY only for GEORADIUS. */
 static const struct command_arg count_args[] = { WITH("count", ARG_INTEGER, "COUNT"),
-    OPTION("any", ARG_PURE_TOKEN, "ANY", NULL), { 0 } };
+    OPTION("any", ARG_PURE_TOKEN, "ANY", NULL), {} };
 static const struct command_arg georadius_count_args[] = { WITH("count", ARG_INTEGER, "COUNT"),
-    OPTION("any", ARG_PURE_TOKEN, "ANY", "6.2.0"), { 0 } };
-static const struct command_arg order_args[] = { TOKEN("asc", "ASC"), TOKEN("desc", "DESC"),
-    { 0 } };
+    OPTION("any", ARG_PURE_TOKEN, "ANY", "6.2.0"), {} };
+static const struct command_arg order_args[] = { TOKEN("asc", "ASC"), TOKEN("desc", "DESC"), {} };
 static const struct command_arg longitude_latitude_args[] = { ARG("longitude", ARG_DOUBLE),
-    ARG("latitude", ARG_DOUBLE), { 0 } };
+    ARG("latitude", ARG_DOUBLE), {} };
 static const struct command_arg from_args[] = { WITH("member", ARG_STRING, "FROMMEMBER"),
-    { "longitude_latitude", ARG_BLOCK, 0, "FROMLONLAT", 0, NULL, longitude_latitude_args }, { 0 } };
+    { "longitude_latitude", ARG_BLOCK, 0, "FROMLONLAT", 0, NULL, longitude_latitude_args }, {} };
 static const struct command_arg circle_args[] = { WITH("radius", ARG_DOUBLE, "BYRADIUS"),
-    CHOICE("unit", 0, geo_unit_args), { 0 } };
+    CHOICE("unit", 0, geo_unit_args), {} };
 static const struct command_arg box_args[] = { WITH("width", ARG_DOUBLE, "BYBOX"),
-    ARG("height", ARG_DOUBLE), CHOICE("unit", 0, geo_unit_args), { 0 } };
+    ARG("height", ARG_DOUBLE), CHOICE("unit", 0, geo_unit_args), {} };
 static const struct command_arg polygon_args[] = { WITH("num-vertices", ARG_INTEGER, "BYPOLYGON"),
-    { "vertices", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, longitude_latitude_args }, { 0 } };
+    { "vertices", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, longitude_latitude_args }, {} };
 static const struct command_arg by_args[] = { { "circle", ARG_BLOCK, 0, NULL, 0, NULL,
                                                   circle_args },
     { "box", ARG_BLOCK, 0, NULL, 0, NULL, box_args },
-    { "polygon", ARG_BLOCK, 0, NULL, 0, "9.0.0", polygon_args }, { 0 } };
+    { "polygon", ARG_BLOCK, 0, NULL, 0, "9.0.0", polygon_args }, {} };
 
 /* clang-format off */
 #define COUNT_ARG(choices) { "count", ARG_BLOCK, ARG_OPTIONAL, NULL, 0, NULL, choices }
@@ -581,5 +580,5 @@ const struct command geo_search_commands[] = {
             { "source", ARG_KEY, 0, NULL, 1, NULL, NULL }, CHOICE("from", ARG_OPTIONAL, from_args),
             CHOICE("by", 0, by_args), ORDER_ARG, COUNT_ARG(count_args),
             OPTION("storedist", ARG_PURE_TOKEN, "STOREDIST", NULL)) },
-    { 0 }
+    {}
 };

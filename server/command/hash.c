@@ -6,6 +6,7 @@
 #include "common/number.h"
 #include "server/request/command_rows.h"
 #include <math.h>
+#include <stdckdint.h>
 
 /* ---- Changing ---- */
 
@@ -127,7 +128,7 @@ static void hash_hincrby(struct call *call)
         reply_error(call->reply, "hash value is not an integer");
         return;
     }
-    if (__builtin_add_overflow(value, by, &value)) {
+    if (ckd_add(&value, value, by)) {
         reply_error(call->reply, "increment or decrement would overflow");
         return;
     }
@@ -186,7 +187,7 @@ static bool hash_read_key(struct call *call, struct hash *hash)
 {
     struct key key;
     bool wrong, exists = key_read_type(call, 1, TYPE_HASH, &key, &wrong);
-    *hash = exists ? hash_from_entry(call, key.entry) : (struct hash){ 0 };
+    *hash = exists ? hash_from_entry(call, key.entry) : (struct hash){};
     return !wrong;
 }
 
@@ -301,7 +302,7 @@ enum {
 
 #define FIELD_ARG ARG("field", ARG_STRING)
 
-static const struct command_arg pair_args[] = { FIELD_ARG, ARG("value", ARG_STRING), { 0 } };
+static const struct command_arg pair_args[] = { FIELD_ARG, ARG("value", ARG_STRING), {} };
 
 const struct command hash_commands[] = {
     { "hdel", hash_hdel, -3, CMD_WRITE | CMD_FAST, KEYS(ONE_KEY(KEY_RW | KEY_DELETE)),
@@ -360,5 +361,5 @@ const struct command hash_commands[] = {
         .complexity = "O(N) with N fields in the hash",
         .summary = "Returns the values of all fields, without their names",
         .tips = TIPS("nondeterministic_output_order"), .args = ARGS(KEY_ARG) },
-    { 0 }
+    {}
 };

@@ -8,6 +8,7 @@
 
 #include "common/memory.h"
 #include "common/number.h"
+#include <stdckdint.h>
 #include <stdlib.h>
 
 /* The latest time that Redis accepts, 2^46 - 1 ms. It applies only to clients: Valkey accepts later
@@ -67,8 +68,7 @@ static bool hash_parse_time(
         reply_error(call->reply, "invalid expire time, must be >= 0");
         return false;
     }
-    if (__builtin_mul_overflow(*expiry, unit, expiry) ||
-        __builtin_add_overflow(*expiry, is_absolute ? 0 : call->now, expiry) ||
+    if (ckd_mul(expiry, *expiry, unit) || ckd_add(expiry, *expiry, is_absolute ? 0 : call->now) ||
         (*expiry > HASH_LATEST && call_from_client(call))) {
         reply_error(call->reply, "invalid expire time in '%s' command", call->entry->name);
         return false;
@@ -396,7 +396,7 @@ static void hash_get_and_change(
 {
     struct key key;
     bool wrong, exists = key_read_type(call, 1, TYPE_HASH, &key, &wrong);
-    struct hash hash = { 0 };
+    struct hash hash = {};
     if (!wrong)
         reply_array(call->reply, (size_t)args->count);
     if (exists)
@@ -456,7 +456,7 @@ static bool hash_fields_fulfil(
     bool wanted = args->conditions == HASH_FXX;
     for (int i = 0; args->conditions != HASH_ALWAYS && i < args->count; i++) {
         int64_t expiry;
-        struct hash hash = { 0 };
+        struct hash hash = {};
         if (key->entry)
             hash = hash_from_entry(call, key->entry);
         if ((key->entry && hash_get_expiry(&hash, call->argv[args->first + 2 * i], &expiry)) !=
@@ -551,24 +551,22 @@ static void hash_hsetex(struct call *call)
 enum { FAST_READ = CMD_READONLY | CMD_FAST, FAST_WRITE = CMD_WRITE | CMD_FAST };
 
 static const struct command_arg field_args[] = { ARG("numfields", ARG_INTEGER),
-    ARG_MANY("field", ARG_STRING), { 0 } };
+    ARG_MANY("field", ARG_STRING), {} };
 static const struct command_arg pair_args[] = { ARG("field", ARG_STRING), ARG("value", ARG_STRING),
-    { 0 } };
+    {} };
 static const struct command_arg pairs_args[] = { ARG("numfields", ARG_INTEGER),
-    { "data", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, pair_args }, { 0 } };
+    { "data", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, pair_args }, {} };
 static const struct command_arg condition_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"),
-    TOKEN("gt", "GT"), TOKEN("lt", "LT"), { 0 } };
-static const struct command_arg hsetex_key_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"), { 0 } };
+    TOKEN("gt", "GT"), TOKEN("lt", "LT"), {} };
+static const struct command_arg hsetex_key_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"), {} };
 static const struct command_arg hsetex_condition_args[] = { TOKEN("fnx", "FNX"),
-    TOKEN("fxx", "FXX"), { 0 } };
+    TOKEN("fxx", "FXX"), {} };
 #define TIME_ARGS                                                                                  \
     WITH("seconds", ARG_INTEGER, "EX"), WITH("milliseconds", ARG_INTEGER, "PX"),                   \
         WITH("unix-time-seconds", ARG_UNIX_TIME, "EXAT"),                                          \
         WITH("unix-time-milliseconds", ARG_UNIX_TIME, "PXAT")
-static const struct command_arg hgetex_time_args[] = { TIME_ARGS, TOKEN("persist", "PERSIST"),
-    { 0 } };
-static const struct command_arg hsetex_time_args[] = { TIME_ARGS, TOKEN("keepttl", "KEEPTTL"),
-    { 0 } };
+static const struct command_arg hgetex_time_args[] = { TIME_ARGS, TOKEN("persist", "PERSIST"), {} };
+static const struct command_arg hsetex_time_args[] = { TIME_ARGS, TOKEN("keepttl", "KEEPTTL"), {} };
 #define FIELDS_ARG { "fields", ARG_BLOCK, 0, "FIELDS", 0, NULL, field_args }
 
 #define FIELDS_ROW(name, function, arity, command_flags, access, version, text, ...)               \
@@ -618,5 +616,5 @@ const struct command hash_expire_commands[] = {
             { "fields", ARG_BLOCK, 0, "FIELDS", 0, NULL, pairs_args })),
     TIME_ROW("httl", hash_httl, "Returns the remaining time to live of hash fields in seconds",
         .tips = TIPS("nondeterministic_output")),
-    { 0 }
+    {}
 };

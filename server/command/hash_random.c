@@ -201,7 +201,7 @@ static void hash_hscan(struct call *call)
 /* ---- The table ---- */
 
 static const struct command_arg random_args[] = { ARG("count", ARG_INTEGER),
-    OPTION("withvalues", ARG_PURE_TOKEN, "WITHVALUES", NULL), { 0 } };
+    OPTION("withvalues", ARG_PURE_TOKEN, "WITHVALUES", NULL), {} };
 
 const struct command hash_random_commands[] = {
     { "hrandfield", hash_hrandfield, -2, CMD_READONLY, keys_first_ro, .group = "hash",
@@ -215,5 +215,5 @@ const struct command hash_random_commands[] = {
         .tips = TIPS("nondeterministic_output"),
         .args =
             ARGS(KEY_ARG, MEMBER_SCAN_ARGS, OPTION("novalues", ARG_PURE_TOKEN, "NOVALUES", NULL)) },
-    { 0 }
+    {}
 };

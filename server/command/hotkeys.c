@@ -207,7 +207,7 @@ static size_t hotkeys_command_reply_sums(struct reply *reply, const struct hotke
         { "total-cpu-time-user-ms", options->metrics[HOTKEYS_CPU], (uint64_t)report->user_ms },
         { "total-cpu-time-sys-ms", options->metrics[HOTKEYS_CPU], (uint64_t)report->system_ms },
         { "total-net-bytes", options->metrics[HOTKEYS_NET], bytes[HOTKEYS_SAMPLED] },
-        { 0 },
+        {},
     };
     return hotkeys_command_reply_numbers(reply, fields);
 }
@@ -236,7 +236,7 @@ static void hotkeys_command_get(struct call *call)
         return;
     }
     const struct hotkeys_field head[] = { { "tracking-active", true, report.is_active },
-        { "sample-ratio", true, (uint64_t)report.options.ratio }, { 0 } };
+        { "sample-ratio", true, (uint64_t)report.options.ratio }, {} };
     reply_array(reply, 1);
     struct reply_mark mark = reply_deferred(reply);
     size_t fields = hotkeys_command_reply_numbers(reply, head);
@@ -257,9 +257,9 @@ static void hotkeys_command_get(struct call *call)
 enum { ADMIN = CMD_ADMIN | CMD_NOSCRIPT };
 
 static const struct command_arg metric_args[] = { ARG("count", ARG_INTEGER),
-    OPTION("cpu", ARG_PURE_TOKEN, "CPU", NULL), OPTION("net", ARG_PURE_TOKEN, "NET", NULL), { 0 } };
+    OPTION("cpu", ARG_PURE_TOKEN, "CPU", NULL), OPTION("net", ARG_PURE_TOKEN, "NET", NULL), {} };
 static const struct command_arg slot_args[] = { ARG("count", ARG_INTEGER),
-    ARG_MANY("slot", ARG_INTEGER), { 0 } };
+    ARG_MANY("slot", ARG_INTEGER), {} };
 
 static const struct command hotkeys_subcommands[] = {
     ROW("get", hotkeys_command_get, 2, ADMIN, "8.6.0", "O(N), N worker threads",
@@ -282,12 +282,12 @@ static const struct command hotkeys_subcommands[] = {
             { "slots", ARG_BLOCK, ARG_OPTIONAL, "SLOTS", 0, NULL, slot_args })),
     ROW("stop", hotkeys_command_stop, 2, ADMIN, "8.6.0", "O(1)",
         "Ends the tracking session and keeps its results", .tips = TIPS("request_policy:special")),
-    { 0 },
+    {},
 };
 
 const struct command hotkeys_commands[] = {
     ROW("hotkeys", NULL, -2, 0, "8.6.0", "Depends on the subcommand",
         "Finds the keys that use the most CPU time or network bandwidth",
         .subcommands = hotkeys_subcommands),
-    { 0 },
+    {},
 };

@@ -178,7 +178,7 @@ static void hyperloglog_pfcount(struct call *call)
         hyperloglog_count_key(call);
         return;
     }
-    uint8_t registers[HLL_REGISTERS] = { 0 };
+    uint8_t registers[HLL_REGISTERS] = {};
     bool any_dense = false;
     if (hyperloglog_merge_keys(call, 1, registers, &any_dense))
         reply_integer(call->reply, (int64_t)hll_count_registers(registers));
@@ -187,7 +187,7 @@ static void hyperloglog_pfcount(struct call *call)
 /* PFMERGE destination [source ...] */
 static void hyperloglog_pfmerge(struct call *call)
 {
-    uint8_t registers[HLL_REGISTERS] = { 0 };
+    uint8_t registers[HLL_REGISTERS] = {};
     bool any_dense = false;
     if (!hyperloglog_merge_keys(call, 1, registers, &any_dense))
         return;
@@ -221,7 +221,7 @@ static bool hyperloglog_make_dense(struct call *call, struct key *key, bool *cha
 static void hyperloglog_debug_getreg(struct call *call, struct key *key)
 {
     bool changed;
-    uint8_t registers[HLL_REGISTERS] = { 0 };
+    uint8_t registers[HLL_REGISTERS] = {};
     if (!hyperloglog_make_dense(call, key, &changed))
         return;
     hll_merge(registers, hyperloglog_bytes(key));
@@ -232,7 +232,7 @@ static void hyperloglog_debug_getreg(struct call *call, struct key *key)
 
 static void hyperloglog_debug_decode(struct call *call, struct key *key)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     if (hll_is_dense(hyperloglog_bytes(key)))
         reply_error(call->reply, "HLL encoding is not sparse");
     else if (!hll_describe(hyperloglog_bytes(key), &text))
@@ -318,5 +318,5 @@ const struct command hyperloglog_commands[] = {
     { "pfselftest", hyperloglog_pfselftest, 1, CMD_ADMIN, .group = "hyperloglog", .since = "2.8.9",
         .complexity = "N/A", .summary = "Tests the HyperLogLog code of the server",
         .is_internal = true },
-    { 0 }
+    {}
 };

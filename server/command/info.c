@@ -73,7 +73,7 @@ static bool info_is_wanted(const struct call *call, const struct section *sectio
 /* INFO [section ...] */
 static void info_command(struct call *call)
 {
-    struct buffer text = { 0 }, lines[SECTIONS] = { 0 };
+    struct buffer text = {}, lines[SECTIONS] = {};
     for (size_t s = 0; s < SECTIONS; s++)
         if (info_sections[s].is_collected_first && info_is_wanted(call, &info_sections[s]))
             info_append_section(info_sections[s].name, &lines[s]);
@@ -92,9 +92,9 @@ static void info_command(struct call *call)
 static const char *const tips[] = { "nondeterministic_output", "request_policy:all_shards",
     "response_policy:special", NULL };
 static const struct command_arg args[] = {
-    { .name = "section", .type = ARG_STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE }, { 0 }
+    { .name = "section", .type = ARG_STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE }, {}
 };
-static const struct command_history history[] = { { "7.0.0", "Takes several sections" }, { 0 } };
+static const struct command_history history[] = { { "7.0.0", "Takes several sections" }, {} };
 
 const struct command info_commands[] = {
     { .name = "info",
@@ -109,5 +109,5 @@ const struct command info_commands[] = {
         .tips = tips,
         .args = args,
         .history = history },
-    { 0 },
+    {},
 };

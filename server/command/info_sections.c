@@ -106,7 +106,7 @@ static void info_write_listeners(struct buffer *out)
 
 static void info_write_server(struct buffer *out)
 {
-    struct utsname system = { 0 };
+    struct utsname system = {};
     uname(&system);
     int64_t now = clock_unix_us(), up = (clock_monotonic_ms() - started_ms) / 1000;
     buffer_printf(out,
@@ -144,7 +144,7 @@ static void info_write_time(struct buffer *out, const char *name, int64_t us)
 
 static void info_write_cpu(struct buffer *out)
 {
-    struct rusage own = { 0 }, children = { 0 };
+    struct rusage own = {}, children = {};
     getrusage(RUSAGE_SELF, &own);
     getrusage(RUSAGE_CHILDREN, &children);
     info_write_time(out, "used_cpu_sys", info_time_us(own.ru_stime));

@@ -74,7 +74,7 @@ static void json_command_arrappend(struct call *call)
 /* JSON.ARRINSERT key path index value [value ...] */
 static void json_command_arrinsert(struct call *call)
 {
-    struct json_insertion insertion = { 0 };
+    struct json_insertion insertion = {};
     if (call_integer(call, 3, &insertion.index))
         json_command_insert(call, &insertion, 4);
 }
@@ -151,7 +151,7 @@ static void json_reply_index(struct reply *reply, struct json array, const void 
 /* JSON.ARRINDEX key path value [start [stop]]: `stop` is excluded, and 0 is the end. */
 static void json_command_arrindex(struct call *call)
 {
-    struct json_lookup lookup = { 0 };
+    struct json_lookup lookup = {};
     if (!json_check_arity(call, 6) ||
         (call->argc > 4 && !call_integer(call, 4, &lookup.range.start)) ||
         (call->argc > 5 && !call_integer(call, 5, &lookup.range.stop)))
@@ -193,6 +193,6 @@ const struct command json_array_commands[] = {
         .keys = KEYS(ONE_KEY(KEY_RO | KEY_ACCESS)),
         .args = ARGS(KEY_ARG, JSON_PATH_ARG, ARG("value", ARG_STRING), { "range", ARG_BLOCK, ARG_OPTIONAL,
             .args = ARGS(ARG("start", ARG_INTEGER), OPTION("stop", ARG_INTEGER, NULL, NULL)) })),
-    { 0 },
+    {},
 };
 /* clang-format on */

@@ -82,7 +82,7 @@ static struct json json_get_paths(
 static void json_reply_formatted(
     struct reply *reply, struct json value, const struct json_format *format)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     if (format->indent.len + format->newline.len + format->space.len == 0)
         json_reply_text(reply, value, NULL);
     else if (json_write_formatted(&text, value, format))
@@ -102,7 +102,7 @@ static void json_command_get(struct call *call)
             reply_null(call->reply);
         return;
     }
-    struct json_format format = { 0 };
+    struct json_format format = {};
     int first = json_get_skip_options(call, 2, &format), count = 0;
     for (int i = first; i < call->argc; i = json_get_skip_options(call, i + 1, &format))
         count++;
@@ -206,7 +206,7 @@ static void json_command_objlen(struct call *call)
 
 static void json_reply_string(struct reply *reply, const struct json *string)
 {
-    struct buffer scratch = { 0 };
+    struct buffer scratch = {};
     reply_bulk(reply, json_unescape(string, &scratch));
     buffer_free(&scratch);
 }
@@ -288,7 +288,7 @@ static const struct command json_debug_subcommands[] = {
         "Returns the memory usage of the values at a path, in bytes",
         .keys = KEYS(KEYS_AT(2, KEY_RO | KEY_ACCESS, 0)), .tips = TIPS("nondeterministic_output"),
         .args = ARGS(KEY_ARG, JSON_OPTIONAL_PATH_ARG)),
-    { 0 },
+    {},
 };
 
 const struct command json_get_commands[] = {
@@ -315,6 +315,6 @@ const struct command json_get_commands[] = {
         "Returns the values at a path of a JSON document as nested replies"),
     JSON_ROW("json.debug", NULL, -2, 0, "1.0.0", "Depends on the subcommand",
         "Shows how JSON documents are stored", .subcommands = json_debug_subcommands),
-    { 0 },
+    {},
 };
 /* clang-format on */

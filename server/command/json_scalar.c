@@ -2,6 +2,7 @@
 #include "server/command/json_key.h"
 
 #include <math.h>
+#include <stdckdint.h>
 
 /* ---- JSON.NUMINCRBY and JSON.NUMMULTBY ---- */
 
@@ -17,8 +18,7 @@ static bool json_calculate(struct json_edit *edit, struct json *value, struct js
     const struct json_arithmetic *arithmetic = edit->arg;
     int64_t a, b, integer;
     if (json_get_integer(*value, &a) && json_get_integer(arithmetic->operand, &b) &&
-        !(arithmetic->multiplies ? __builtin_mul_overflow(a, b, &integer)
-                                 : __builtin_add_overflow(a, b, &integer))) {
+        !(arithmetic->multiplies ? ckd_mul(&integer, a, b) : ckd_add(&integer, a, b))) {
         *result = json_make_integer(integer);
     } else {
         double x = json_get_double(*value), y = json_get_double(arithmetic->operand);
@@ -174,6 +174,6 @@ const struct command json_scalar_commands[] = {
     JSON_ROW("json.toggle", json_command_toggle, -2, CMD_WRITE, "2.0.0", JSON_COST_PATH,
         "Inverts the booleans at a path of a JSON document",
         .keys = CHANGED_KEY, .args = ARGS(KEY_ARG, JSON_OPTIONAL_PATH_ARG)),
-    { 0 },
+    {},
 };
 /* clang-format on */

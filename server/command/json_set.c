@@ -190,7 +190,7 @@ static void json_command_assign(struct call *call, struct json_assignment *assig
 /* JSON.SET key path value [NX | XX] [FPHA FP16 | BF16 | FP32 | FP64] */
 static void json_command_set(struct call *call)
 {
-    struct json_assignment assignment = { 0 };
+    struct json_assignment assignment = {};
     bool ok = true;
     for (int i = 4; ok && i < call->argc; i++) {
         bool has_condition = assignment.only_new || assignment.only_existing;
@@ -255,7 +255,7 @@ static enum json_outcome json_assign_draft(struct json_assignment *assignment,
 static bool json_prepare_draft(
     struct call *call, struct json_search *search, int index, struct json_draft *draft)
 {
-    struct json_assignment assignment = { 0 };
+    struct json_assignment assignment = {};
     struct json_path path;
     enum json_outcome outcome = JSON_FAILED;
     if (!json_argument_path(call, call->argv[index + 1], &path))
@@ -428,6 +428,6 @@ const struct command json_set_commands[] = {
     REMOVING_ROW("json.forget", json_command_del, "1.0.0", "Does the same as JSON.DEL"),
     REMOVING_ROW("json.clear", json_command_clear, "2.0.0",
         "Empties the arrays and objects at a path of a JSON document, and sets numbers to 0"),
-    { 0 },
+    {},
 };
 /* clang-format on */

@@ -46,7 +46,7 @@ static void latency_command_latest(struct call *call)
 
 static void latency_command_history(struct call *call)
 {
-    struct latency_event event = { 0 };
+    struct latency_event event = {};
     latency_event_copy(call->argv[2], &event);
     reply_array(call->reply, event.count);
     for (size_t i = 0; i < event.count; i++) {
@@ -125,13 +125,13 @@ static void latency_command_append_graph(
 
 static void latency_command_graph(struct call *call)
 {
-    struct latency_event event = { 0 };
+    struct latency_event event = {};
     if (!latency_event_copy(call->argv[2], &event)) {
         struct bytes name = call->argv[2];
         reply_error(call->reply, "No samples available for event '%.*s'", BYTES_SHOWN(name, 128));
         return;
     }
-    struct buffer text = { 0 };
+    struct buffer text = {};
     latency_command_append_graph(&text, &event, call->now / 1000);
     reply_verbatim(call->reply, "txt", buffer_bytes(&text));
     buffer_free(&text);
@@ -222,7 +222,7 @@ static void latency_command_append_report(struct buffer *out, int64_t now)
 
 static void latency_command_doctor(struct call *call)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     if (config_number(CONFIG_LATENCY_MONITOR_THRESHOLD) == 0)
         buffer_append_text(&text,
             "The latency monitor is off, so there is nothing to report. CONFIG SET "
@@ -291,12 +291,12 @@ static const char *const ask_tips[] = { "nondeterministic_output", "request_poli
     "response_policy:special", NULL };
 static const char *const reset_tips[] = { "request_policy:all_nodes",
     "response_policy:all_succeeded", NULL };
-static const struct command_arg event_args[] = { { .name = "event", .type = ARG_STRING }, { 0 } };
+static const struct command_arg event_args[] = { { .name = "event", .type = ARG_STRING }, {} };
 static const struct command_arg events_args[] = {
-    { .name = "event", .type = ARG_STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE }, { 0 }
+    { .name = "event", .type = ARG_STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE }, {}
 };
 static const struct command_arg commands_args[] = {
-    { .name = "command", .type = ARG_STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE }, { 0 }
+    { .name = "command", .type = ARG_STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE }, {}
 };
 
 #define COMMON .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE, .group = "server"
@@ -355,7 +355,7 @@ static const struct command latency_subcommands[] = {
         .complexity = "O(1)",
         .tips = reset_tips,
         .args = events_args },
-    { 0 },
+    {},
 };
 
 const struct command latency_commands[] = {
@@ -366,5 +366,5 @@ const struct command latency_commands[] = {
         .summary = "Reports latency spikes",
         .complexity = "Depends on the subcommand",
         .subcommands = latency_subcommands },
-    { 0 },
+    {},
 };

@@ -33,7 +33,7 @@ static bool lcs_read_strings(
 
 static bool lcs_parse_args(struct call *call, struct lcs_args *args)
 {
-    *args = (struct lcs_args){ 0 };
+    *args = (struct lcs_args){};
     for (int i = 3; i < call->argc; i++) {
         if (bytes_is(call->argv[i], "IDX")) {
             args->index = true;
@@ -131,5 +131,5 @@ const struct command lcs_commands[] = {
             OPTION("len", ARG_PURE_TOKEN, "LEN", NULL), OPTION("idx", ARG_PURE_TOKEN, "IDX", NULL),
             OPTION("len", ARG_INTEGER, "MINMATCHLEN", NULL),
             OPTION("withmatchlen", ARG_PURE_TOKEN, "WITHMATCHLEN", NULL)) },
-    { 0 }
+    {}
 };

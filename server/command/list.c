@@ -330,7 +330,7 @@ static void list_lpos(struct call *call)
         .history = HISTORY({ several_since, "Takes several elements" }) }
 
 static const struct command_arg insert_args[] = { TOKEN("before", "BEFORE"),
-    TOKEN("after", "AFTER"), { 0 } };
+    TOKEN("after", "AFTER"), {} };
 
 const struct command list_commands[] = {
     { "lindex", list_lindex, 3, CMD_READONLY, KEYS(ONE_KEY(KEY_RO | KEY_ACCESS)), .group = "list",
@@ -374,5 +374,5 @@ const struct command list_commands[] = {
     PUSH_ROW("rpush", list_rpush, "1.0.0", "2.4.0", "Adds elements to the tail of a list"),
     PUSH_ROW("rpushx", list_rpushx, "2.2.0", "4.0.0",
         "Adds elements to the tail of a list, if it exists"),
-    { 0 }
+    {}
 };

@@ -64,8 +64,7 @@ bool list_key_parse_end(struct call *call, int index, enum list_end *end)
     return false;
 }
 
-const struct command_arg list_end_args[] = { TOKEN("left", "LEFT"), TOKEN("right", "RIGHT"),
-    { 0 } };
+const struct command_arg list_end_args[] = { TOKEN("left", "LEFT"), TOKEN("right", "RIGHT"), {} };
 
 void list_key_reply_range(
     struct call *call, const struct list *list, size_t index, size_t count, int step)

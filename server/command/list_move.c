@@ -159,5 +159,5 @@ const struct command list_move_commands[] = {
         .summary = "Moves the last element of a list to the head of another",
         .args = ARGS(MOVE_KEY_ARGS), .deprecated_since = "6.2.0",
         .replaced_by = "`LMOVE` with the `RIGHT` and `LEFT` arguments" },
-    { 0 }
+    {}
 };

@@ -170,5 +170,5 @@ const struct command list_pop_commands[] = {
         .args = ARGS(COUNTED_KEY_ARGS, CHOICE("where", 0, list_end_args),
             OPTION("count", ARG_INTEGER, "COUNT", NULL)) },
     POP_ROW("lpop", list_lpop, "Removes elements from the head of a list, and returns them"),
-    POP_ROW("rpop", list_rpop, "Removes elements from the tail of a list, and returns them"), { 0 }
+    POP_ROW("rpop", list_rpop, "Removes elements from the tail of a list, and returns them"), {}
 };

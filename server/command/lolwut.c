@@ -81,7 +81,7 @@ static void lolwut_command(struct call *call)
     if (picture && call->argc > next && next == 3 && !call_integer(call, next, &edge))
         return;
     edge = edge < EDGE_MIN ? EDGE_MIN : edge > EDGE_MAX ? EDGE_MAX : edge;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     if (picture)
         lolwut_draw(picture, (unsigned)edge, &text);
     /* Client libraries look for this in the reply. */
@@ -94,5 +94,5 @@ const struct command lolwut_commands[] = {
     { "lolwut", lolwut_command, -1, CMD_READONLY | CMD_FAST, .group = "server", .since = "5.0.0",
         .summary = "Draws a picture and shows the version of the server",
         .args = ARGS(OPTION("version", ARG_INTEGER, "VERSION", NULL)) },
-    { 0 },
+    {},
 };

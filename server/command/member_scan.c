@@ -52,7 +52,7 @@ bool member_scan_begin(
     scan->position = cursor.slot == 0 ? cursor.position : DICT_SCAN_END;
     if (!key_read_type(call, 1, type, key, &wrong)) {
         if (!wrong)
-            member_scan_end(call, &(struct member_scan){ 0 });
+            member_scan_end(call, &(struct member_scan){});
         return false;
     }
     scan->found = (struct reply){ .protocol = call->reply->protocol, .muted = call->reply->muted };

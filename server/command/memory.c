@@ -146,7 +146,7 @@ static size_t memory_command_reply_databases(struct call *call, size_t *maps, si
 static void memory_command_stats(struct call *call)
 {
     enum { SUMS = 6, ALLOCATOR = 3 };
-    struct buffer lines = { 0 };
+    struct buffer lines = {};
     info_append_section("memory", &lines);
     struct reply_mark mark = reply_deferred(call->reply);
     for (size_t i = 0; i < FIGURES; i++)
@@ -234,7 +234,7 @@ static void memory_command_append_findings(const struct buffer *lines, struct bu
 
 static void memory_command_doctor(struct call *call)
 {
-    struct buffer lines = { 0 }, report = { 0 };
+    struct buffer lines = {}, report = {};
     info_append_section("memory", &lines);
     memory_command_append_findings(&lines, &report);
     struct bytes text = BYTES("No problems with the memory of this node were found.\n");
@@ -257,7 +257,7 @@ static void memory_command_reply_purge(struct reply *reply)
 
 static void memory_command_reply_malloc_stats(struct reply *reply)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     if (memory_usage_print(&text))
         reply_verbatim(reply, "txt", text.len ? buffer_bytes(&text) : BYTES(""));
     else
@@ -300,12 +300,12 @@ static const struct command memory_subcommands[] = {
         .group = "server", .since = "4.0.0", .complexity = "O(1)",
         .summary = "Returns how many bytes a key and its value use",
         .args = ARGS(KEY_ARG, OPTION("count", ARG_INTEGER, "SAMPLES", NULL)) },
-    { 0 }
+    {}
 };
 
 const struct command memory_commands[] = {
     { "memory", NULL, -2, 0, .group = "server", .since = "4.0.0",
         .complexity = "Depends on the subcommand", .summary = "Reports memory usage",
         .subcommands = memory_subcommands },
-    { 0 }
+    {}
 };

@@ -134,12 +134,12 @@ static void migrate_command(struct call *call)
 
 /* ---- The table ---- */
 
-static const struct command_arg key_args[] = { KEY_ARG, TOKEN("empty_string", ""), { 0 } };
+static const struct command_arg key_args[] = { KEY_ARG, TOKEN("empty_string", ""), {} };
 static const struct command_arg user_args[] = { ARG("username", ARG_STRING),
-    ARG("password", ARG_STRING), { 0 } };
+    ARG("password", ARG_STRING), {} };
 static const struct command_arg authentication_args[] = { OPTION("password", ARG_STRING, "AUTH",
                                                               "4.0.7"),
-    { "username_password", ARG_BLOCK, ARG_OPTIONAL, "AUTH2", 0, "6.0.0", user_args }, { 0 } };
+    { "username_password", ARG_BLOCK, ARG_OPTIONAL, "AUTH2", 0, "6.0.0", user_args }, {} };
 
 const struct command migrate_commands[] = {
     { "migrate", migrate_command, -6, CMD_WRITE | CMD_MOVABLE_KEYS | CMD_PARKS | CMD_MOVES_KEYS,
@@ -164,5 +164,5 @@ const struct command migrate_commands[] = {
             OPTION("replace", ARG_PURE_TOKEN, "REPLACE", "3.0.0"),
             { "authentication", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, NULL, authentication_args },
             { "key", ARG_KEY, ARG_OPTIONAL | ARG_MULTIPLE, "KEYS", 1, "3.0.6", NULL }) },
-    { 0 }
+    {}
 };

@@ -361,7 +361,7 @@ static void migration_go_on(void *arg)
     bool is_done = has_changed && !(ends_piece && migration->piece.count > 0);
     if (is_paused || is_done) {
         slot_queue_leave(&migration->waiter);
-        migration->waiter = (struct slot_waiter){ 0 };
+        migration->waiter = (struct slot_waiter){};
     }
     block_serve_rest(executor);
     turn_end(executor->turn);

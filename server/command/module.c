@@ -26,15 +26,15 @@ static void module_unload(struct call *call)
 }
 
 static const struct command_arg load_args[] = { ARG("path", ARG_STRING),
-    { .name = "arg", .type = ARG_STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE }, { 0 } };
+    { .name = "arg", .type = ARG_STRING, .flags = ARG_OPTIONAL | ARG_MULTIPLE }, {} };
 static const struct command_arg loadex_config_args[] = { ARG("name", ARG_STRING),
-    ARG("value", ARG_STRING), { 0 } };
-static const struct command_arg loadex_arg_args[] = { ARG("arg", ARG_STRING), { 0 } };
+    ARG("value", ARG_STRING), {} };
+static const struct command_arg loadex_arg_args[] = { ARG("arg", ARG_STRING), {} };
 static const struct command_arg loadex_args[] = { ARG("path", ARG_STRING),
     { "configs", ARG_BLOCK, ARG_OPTIONAL | ARG_MULTIPLE | ARG_MULTIPLE_TOKEN, "CONFIG", 0, NULL,
         loadex_config_args },
-    { "args", ARG_BLOCK, ARG_OPTIONAL | ARG_MULTIPLE, "ARGS", 0, NULL, loadex_arg_args }, { 0 } };
-static const struct command_arg unload_args[] = { ARG("name", ARG_STRING), { 0 } };
+    { "args", ARG_BLOCK, ARG_OPTIONAL | ARG_MULTIPLE, "ARGS", 0, NULL, loadex_arg_args }, {} };
+static const struct command_arg unload_args[] = { ARG("name", ARG_STRING), {} };
 
 static const struct command module_subcommands[] = {
     HELP_ROW("server", "5.0.0"),
@@ -46,11 +46,11 @@ static const struct command module_subcommands[] = {
         .args = loadex_args),
     ROW("unload", module_unload, 3, LOAD, "4.0.0", "O(1)",
         "Always fails: modules are not supported", .args = unload_args),
-    { 0 },
+    {},
 };
 
 const struct command module_commands[] = {
     ROW("module", NULL, -2, 0, "4.0.0", "Depends on the subcommand",
         "Exists only to support `MODULE LIST`", .subcommands = module_subcommands),
-    { 0 },
+    {},
 };

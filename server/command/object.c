@@ -81,12 +81,12 @@ static const struct command object_subcommands[] = {
         "idletime", object_idletime, "2.2.3", "Returns how many seconds ago a key was last used"),
     OBJECT_ROW(
         "refcount", object_refcount, "2.2.3", "Returns the reference count of the value of a key"),
-    { 0 }
+    {}
 };
 
 const struct command object_commands[] = {
     { "object", NULL, -2, 0, .group = "generic", .since = "2.2.3",
         .complexity = "Depends on the subcommand",
         .summary = "Shows how values are stored and used", .subcommands = object_subcommands },
-    { 0 }
+    {}
 };

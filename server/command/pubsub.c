@@ -224,7 +224,7 @@ enum {
 
 #define ROW(...) ROW_OF("pubsub", __VA_ARGS__)
 
-static const struct command_arg one_pattern[] = { ARG("pattern", ARG_PATTERN), { 0 } };
+static const struct command_arg one_pattern[] = { ARG("pattern", ARG_PATTERN), {} };
 
 static const struct command pubsub_subcommands[] = {
     ROW("channels", pubsub_command_channels, -2, ASKS, "2.8.0", "O(N), N channels",
@@ -243,7 +243,7 @@ static const struct command pubsub_subcommands[] = {
         "Counts the subscribers of each given sharded channel",
         .args =
             ARGS({ "shardchannel", ARG_STRING, ARG_OPTIONAL | ARG_MULTIPLE, NULL, 0, NULL, NULL })),
-    { 0 },
+    {},
 };
 
 const struct command pubsub_commands[] = {
@@ -279,5 +279,5 @@ const struct command pubsub_commands[] = {
         .args = ARGS(ARG("shardchannel", ARG_STRING), ARG("message", ARG_STRING))),
     ROW("pubsub", NULL, -2, 0, "2.8.0", "Depends on the subcommand",
         "Shows which channels and patterns have subscribers", .subcommands = pubsub_subcommands),
-    { 0 },
+    {},
 };

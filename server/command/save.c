@@ -32,7 +32,7 @@ static void save_cancel(struct call *call)
 
 static void save_started(void *async_reply)
 {
-    struct buffer resp = { 0 };
+    struct buffer resp = {};
     buffer_append_text(&resp, "+Background saving started\r\n");
     async_reply_send(async_reply, resp);
 }
@@ -82,7 +82,7 @@ static void save_bgrewriteaof(struct call *call)
 static const struct command_arg bgsave_operations[] = {
     { "schedule", ARG_PURE_TOKEN, 0, "SCHEDULE", 0, "3.2.2", NULL },
     { "cancel", ARG_PURE_TOKEN, 0, "CANCEL", 0, "8.1.0", NULL },
-    { 0 },
+    {},
 };
 
 const struct command save_commands[] = {
@@ -104,5 +104,5 @@ const struct command save_commands[] = {
         .flags = CMD_ADMIN | CMD_NOSCRIPT | CMD_NO_ASYNC_LOADING, .group = "server",
         .since = "1.0.0", .complexity = "O(1)",
         .summary = "Rewrites the append-only file in the background to compact it" },
-    { 0 },
+    {},
 };

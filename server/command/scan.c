@@ -103,7 +103,7 @@ static void scan_keys(struct call *call)
     unsigned first = 0, last = SLOT_COUNT - 1;
     if (scan_pattern_slot(filter.pattern, &first))
         last = first;
-    struct slot_scan scan = { 0 };
+    struct slot_scan scan = {};
     size_t found = 0;
     struct reply_mark mark = reply_deferred(call->reply);
     unsigned ahead = scan_first_to_prefetch(call, first, last, SIZE_MAX);
@@ -338,7 +338,7 @@ static void scan_clusterscan(struct call *call)
         return;
     if (args.cursor.slot > args.last)
         args.cursor.slot = SLOT_COUNT;
-    struct buffer cursor = { 0 };
+    struct buffer cursor = {};
     scan_cursor_append_routed(&cursor, args.cursor, origin);
     scan_reply_result(call, buffer_bytes(&cursor), &result);
     buffer_free(&cursor);
@@ -402,7 +402,7 @@ static bool scan_reply_random_key(struct call *call, unsigned number)
 static bool scan_reply_any_key(struct call *call)
 {
     enum { LOOKS = 64 * 1024 };
-    struct slot_scan scan = { 0 };
+    struct slot_scan scan = {};
     bool found = false;
     size_t looks = 0;
     for (unsigned number = 0; number < SLOT_COUNT && !found && looks < LOOKS; number++) {
@@ -472,5 +472,5 @@ const struct command scan_commands[] = {
         .args = ARGS(ARG("cursor", ARG_INTEGER), OPTION("pattern", ARG_PATTERN, "MATCH", NULL),
             OPTION("count", ARG_INTEGER, "COUNT", NULL),
             OPTION("type", ARG_STRING, "TYPE", "6.0.0")) },
-    { 0 }
+    {}
 };

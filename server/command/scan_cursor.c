@@ -6,6 +6,7 @@
 #include "common/number.h"
 #include "common/slot.h"
 #include <pthread.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 uint64_t scan_cursor_pack(struct scan_cursor cursor)
@@ -28,9 +29,8 @@ bool scan_cursor_parse(struct bytes text, struct scan_cursor *cursor)
     if (at == text.len && at > 0)
         return false;
     for (size_t i = at; i < text.len; i++)
-        if (text.data[i] < '0' || text.data[i] > '9' ||
-            __builtin_mul_overflow(number, 10, &number) ||
-            __builtin_add_overflow(number, (uint64_t)(text.data[i] - '0'), &number))
+        if (text.data[i] < '0' || text.data[i] > '9' || ckd_mul(&number, number, 10) ||
+            ckd_add(&number, number, (uint64_t)(text.data[i] - '0')))
             return false;
     *cursor = scan_cursor_unpack(at && text.data[0] == '-' ? -number : number);
     return true;

@@ -127,7 +127,7 @@ static void set_smismember(struct call *call)
     bool wrong, exists = key_read_type(call, 1, TYPE_SET, &key, &wrong);
     if (wrong)
         return;
-    struct set set = { 0 };
+    struct set set = {};
     if (exists)
         set = set_from_entry(key.entry);
     reply_array(call->reply, (size_t)call->argc - 2);
@@ -200,5 +200,5 @@ const struct command set_commands[] = {
         .summary = "Removes members from a set",
         .history = HISTORY({ "2.4.0", "Takes several members" }),
         .args = ARGS(KEY_ARG, ARG_MANY("member", ARG_STRING)) },
-    { 0 }
+    {}
 };

@@ -142,7 +142,7 @@ static bool set_combine_parse_sintercard(struct call *call, int64_t *keys, int64
 static void set_sintercard(struct call *call)
 {
     struct set_inputs inputs;
-    struct set_counter counter = { 0 };
+    struct set_counter counter = {};
     int64_t keys;
     if (!set_combine_parse_sintercard(call, &keys, &counter.limit) ||
         !set_combine_find_inputs(call, 2, (int)keys, &inputs))
@@ -299,10 +299,10 @@ static void set_sdiffstore(struct call *call)
 /* ---- The table ---- */
 
 static const struct key_spec keys_store_ow[] = { ONE_KEY(KEY_OW | KEY_UPDATE),
-    KEYS_AT(2, KEY_RO | KEY_ACCESS, -1), { 0 } };
+    KEYS_AT(2, KEY_RO | KEY_ACCESS, -1), {} };
 static const struct command_arg store_args[] = { ARG("destination", ARG_KEY),
-    { "key", ARG_KEY, ARG_MULTIPLE, NULL, 1, NULL, NULL }, { 0 } };
-static const struct command_arg keys_args[] = { ARG_MANY("key", ARG_KEY), { 0 } };
+    { "key", ARG_KEY, ARG_MULTIPLE, NULL, 1, NULL, NULL }, {} };
+static const struct command_arg keys_args[] = { ARG_MANY("key", ARG_KEY), {} };
 
 const struct command set_combine_commands[] = {
     { "sdiff", set_sdiff, -2, CMD_READONLY, keys_all_ro, .group = "set", .since = "1.0.0",
@@ -333,5 +333,5 @@ const struct command set_combine_commands[] = {
     { "sunionstore", set_sunionstore, -3, CMD_WRITE | CMD_DENYOOM, keys_store_ow, .group = "set",
         .since = "1.0.0", .complexity = "O(N) with N members in all sets together",
         .summary = "Stores the members that are in any of the sets", .args = store_args },
-    { 0 }
+    {}
 };

@@ -279,5 +279,5 @@ const struct command set_random_commands[] = {
         .complexity = "O(1) for each call, O(N) for a whole scan with N members",
         .summary = "Returns part of a set, and the cursor for the next part",
         .tips = TIPS("nondeterministic_output"), .args = ARGS(KEY_ARG, MEMBER_SCAN_ARGS) },
-    { 0 }
+    {}
 };

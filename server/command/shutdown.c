@@ -580,7 +580,7 @@ static void shutdown_run(struct call *call)
 static const struct command_arg nosave_save[] = {
     TOKEN("nosave", "NOSAVE"),
     TOKEN("save", "SAVE"),
-    { 0 },
+    {},
 };
 
 const struct command shutdown_commands[] = {
@@ -596,5 +596,5 @@ const struct command shutdown_commands[] = {
             OPTION("safe", ARG_PURE_TOKEN, "SAFE", "9.0.0"),
             OPTION("failover", ARG_PURE_TOKEN, "FAILOVER", "9.0.0"),
             OPTION("abort", ARG_PURE_TOKEN, "ABORT", "7.0.0")) },
-    { 0 },
+    {},
 };

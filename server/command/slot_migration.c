@@ -44,7 +44,7 @@ void slot_migration_migrateslots(struct call *call)
     bool ok = true;
     for (int at = 2; ok && at < call->argc && count <= SLOT_JOBS_MAX; count++) {
         MEMORY_RESERVE(specs, capacity, count + 1);
-        specs[count] = (struct slot_job_spec){ 0 };
+        specs[count] = (struct slot_job_spec){};
         ok = slot_migration_parse_job(call, &at, &specs[count], &error);
     }
     if (ok && export_start(specs, count, &error))
@@ -83,7 +83,7 @@ static void slot_migration_reply_job(struct reply *reply, const struct slot_job 
 {
     const struct slot_job_spec *spec = &job->spec;
     bool has_nodes = spec->is_export || node_id_is_set(&spec->target);
-    struct buffer ranges = { 0 };
+    struct buffer ranges = {};
     slot_job_append_ranges(&ranges, &spec->slots);
     buffer_terminate(&ranges);
     reply_map(reply, has_nodes ? 12 : 10);
@@ -190,7 +190,7 @@ static void slot_migration_empty_slot(struct call *call, struct slot *slot)
 /* A Redis cluster has only database 0, whichever one is selected here. */
 static void slot_migration_trimslots(struct call *call)
 {
-    struct slot_set set = { 0 };
+    struct slot_set set = {};
     if (call_from_client(call)) {
         reply_error(call->reply, "slotd accepts 'trimslots' only from its primary. To delete the "
                                  "keys of a slot, use CLUSTER FLUSHSLOT");
@@ -223,7 +223,7 @@ static void slot_migration_trimslots(struct call *call)
 /* ---- The table ---- */
 
 static const struct command_arg range_block[] = { ARG("startslot", ARG_INTEGER),
-    ARG("endslot", ARG_INTEGER), { 0 } };
+    ARG("endslot", ARG_INTEGER), {} };
 
 const struct command slot_migration_commands[] = {
     { "trimslots", slot_migration_trimslots, -5, CMD_WRITE | CMD_ALL_SLOTS,
@@ -232,5 +232,5 @@ const struct command slot_migration_commands[] = {
         .summary = "Deletes the keys of slots that a Redis primary has migrated; not for clients",
         .args = ARGS(WITH("numranges", ARG_INTEGER, "RANGES"),
             { "slots", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, range_block }) },
-    { 0 }
+    {}
 };

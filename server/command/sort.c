@@ -69,7 +69,7 @@ static bool sort_parse_number(struct bytes text, double *score)
 static bool sort_load_weights(
     struct call *call, struct sort_items *items, const struct sort_args *args)
 {
-    struct buffer name = { 0 };
+    struct buffer name = {};
     char scratch[NUMBER_TEXT_MAX];
     bool ok = true;
     for (size_t i = 0; i < items->count; i++) {
@@ -95,7 +95,7 @@ static bool sort_load_weights(
 static void sort_reply_result(
     struct call *call, const struct sort_args *args, const struct sort_item *items, size_t count)
 {
-    struct buffer name = { 0 };
+    struct buffer name = {};
     char scratch[NUMBER_TEXT_MAX];
     size_t each = args->get_count > 0 ? (size_t)args->get_count : 1;
     reply_array(call->reply, count * each);
@@ -118,7 +118,7 @@ static void sort_reply_result(
 static struct list *sort_create_result(
     struct call *call, const struct sort_args *args, const struct sort_item *items, size_t count)
 {
-    struct buffer name = { 0 };
+    struct buffer name = {};
     char scratch[NUMBER_TEXT_MAX];
     struct list *list = list_key_create();
     for (size_t i = 0; i < count; i++) {
@@ -144,7 +144,7 @@ static void sort_journal_result(struct call *call, const struct key *key)
     struct list_cursor cursor;
     char scratch[NUMBER_TEXT_MAX];
     for (bool there = list_seek(&cursor, entry_value(key->entry), 0); there;) {
-        struct sort_items copies = { 0 };
+        struct sort_items copies = {};
         int argc = WORDS;
         for (; there && argc < WORDS + ELEMENTS; there = list_next(&cursor))
             argv[argc++] = sort_items_keep(&copies, list_get(&cursor, scratch));
@@ -263,7 +263,7 @@ static void sort_slots_add_named(
 {
     struct sort_items items;
     size_t first, count;
-    struct buffer name = { 0 };
+    struct buffer name = {};
     table_cell *cell = store_find(call->slot, call->hash, call->argv[1]);
     const struct entry *entry = cell ? table_cell_entry(cell) : NULL;
     if (!entry || !sort_items_can_load(entry))
@@ -373,8 +373,8 @@ static void sort_sort_ro(struct call *call)
 /* ---- The table ---- */
 
 static const struct command_arg limit_args[] = { ARG("offset", ARG_INTEGER),
-    ARG("count", ARG_INTEGER), { 0 } };
-static const struct command_arg orders[] = { TOKEN("asc", "ASC"), TOKEN("desc", "DESC"), { 0 } };
+    ARG("count", ARG_INTEGER), {} };
+static const struct command_arg orders[] = { TOKEN("asc", "ASC"), TOKEN("desc", "DESC"), {} };
 
 #define PATTERN_KEYS                                                                               \
     { KEY_BEGIN_UNKNOWN, KEY_RO | KEY_ACCESS, 0, NULL, KEY_FIND_UNKNOWN, 0, 0, 0, 0, 0,            \
@@ -405,5 +405,5 @@ const struct command sort_commands[] = {
         .complexity = "O(N+M*log(M)) for M returned elements of N",
         .summary = "Returns the elements of a list, set or sorted set in order",
         .args = ARGS(SORT_ARGS) },
-    { 0 }
+    {}
 };

@@ -159,5 +159,5 @@ const struct command stream_commands[] = {
         .args = ARGS(KEY_ARG, ARG("last-id", ARG_STRING),
             OPTION("entries_added", ARG_INTEGER, "ENTRIESADDED", "7.0.0"),
             OPTION("max_deleted_entry_id", ARG_STRING, "MAXDELETEDID", "7.0.0")) },
-    { 0 }
+    {}
 };

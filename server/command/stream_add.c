@@ -134,7 +134,7 @@ static bool stream_xadd_parse_id(struct call *call, int at, struct stream_new_id
 static bool stream_add_parse(
     struct call *call, struct stream_add_args *args, struct stream_new_id *new_id)
 {
-    *args = (struct stream_add_args){ 0 };
+    *args = (struct stream_add_args){};
     for (int i = 2; i < call->argc && !args->id_at; i++) {
         struct bytes option = call->argv[i];
         bool more = i + 1 < call->argc, ok = true;
@@ -437,20 +437,19 @@ static void stream_xtrim(struct call *call)
 /* ---- The table ---- */
 
 static const struct command_arg strategy_args[] = { TOKEN("maxlen", "MAXLEN"),
-    { "minid", ARG_PURE_TOKEN, 0, "MINID", 0, "6.2.0", NULL }, { 0 } };
+    { "minid", ARG_PURE_TOKEN, 0, "MINID", 0, "6.2.0", NULL }, {} };
 static const struct command_arg operator_args[] = { TOKEN("equal", "="),
-    TOKEN("approximately", "~"), { 0 } };
+    TOKEN("approximately", "~"), {} };
 static const struct command_arg trim_block[] = { CHOICE("strategy", 0, strategy_args),
     CHOICE("operator", ARG_OPTIONAL, operator_args), ARG("threshold", ARG_STRING),
-    OPTION("count", ARG_INTEGER, "LIMIT", "6.2.0"), { 0 } };
-static const struct command_arg id_choice[] = { TOKEN("auto_id", "*"), ARG("id", ARG_STRING),
-    { 0 } };
+    OPTION("count", ARG_INTEGER, "LIMIT", "6.2.0"), {} };
+static const struct command_arg id_choice[] = { TOKEN("auto_id", "*"), ARG("id", ARG_STRING), {} };
 static const struct command_arg idmp_block[] = { ARG("pid", ARG_STRING), ARG("iid", ARG_STRING),
-    { 0 } };
+    {} };
 static const struct command_arg idmp_choice[] = { WITH("pid", ARG_STRING, "IDMPAUTO"),
-    { "pid_iid", ARG_BLOCK, 0, "IDMP", 0, NULL, idmp_block }, { 0 } };
+    { "pid_iid", ARG_BLOCK, 0, "IDMP", 0, NULL, idmp_block }, {} };
 static const struct command_arg field_block[] = { ARG("field", ARG_STRING),
-    ARG("value", ARG_STRING), { 0 } };
+    ARG("value", ARG_STRING), {} };
 
 const struct command stream_add_commands[] = {
     { "xadd", stream_xadd, -5, CMD_WRITE | CMD_FAST | CMD_DENYOOM,
@@ -477,5 +476,5 @@ const struct command stream_add_commands[] = {
             { "8.2.0", "New options `KEEPREF`, `DELREF` and `ACKED`" }),
         .args = ARGS(KEY_ARG, { "trim", ARG_BLOCK, 0, NULL, 0, NULL, trim_block },
             { "condition", ARG_ONEOF, ARG_OPTIONAL, NULL, 0, "8.2.0", stream_references_args }) },
-    { 0 }
+    {}
 };

@@ -6,6 +6,7 @@
 
 #include "common/memory.h"
 #include "common/number.h"
+#include <stdckdint.h>
 #include <stdlib.h>
 
 /* Returns the group argv[2] of the stream argv[1], ready for a change. NULL: the error is in the
@@ -97,7 +98,7 @@ static bool stream_claim_parse_xclaim(struct call *call, struct claim_args *args
             args->only_ids = true;
         } else if (bytes_is(option, "IDLE") && more) {
             ok = stream_claim_parse_number(call, ++i, "IDLE", &number);
-            if (ok && __builtin_sub_overflow(call->now, number, &args->delivered_ms))
+            if (ok && ckd_sub(&args->delivered_ms, call->now, number))
                 args->delivered_ms = call->now;
         } else if (bytes_is(option, "TIME") && more) {
             ok = stream_claim_parse_number(call, ++i, "TIME", &args->delivered_ms);
@@ -157,7 +158,7 @@ static bool stream_claim_entry(struct call *call, struct key *key, struct stream
 
 static void stream_xclaim(struct call *call)
 {
-    struct claim_args args = { 0 };
+    struct claim_args args = {};
     struct key key;
     struct stream_group *group = stream_claim_find_group(call, &key);
     if (!group || !stream_claim_parse_min_idle(call, "XCLAIM", &args.min_idle) ||
@@ -281,7 +282,7 @@ static void stream_xautoclaim(struct call *call)
     }
     reply_deferred_array(call->reply, mark, claimed);
     /* The ID for the next call precedes the entries, but is only known now. */
-    struct buffer entries = { 0 };
+    struct buffer entries = {};
     buffer_append(&entries, call->reply->bytes.data + start, call->reply->bytes.len - start);
     reply_cut(call->reply, start);
     reply_array(call->reply, 3);
@@ -321,5 +322,5 @@ const struct command stream_claim_commands[] = {
             { "force", ARG_PURE_TOKEN, ARG_OPTIONAL, "FORCE", 0, NULL, NULL },
             { "justid", ARG_PURE_TOKEN, ARG_OPTIONAL, "JUSTID", 0, NULL, NULL },
             OPTION("id", ARG_STRING, "LASTID", NULL)) },
-    { 0 }
+    {}
 };

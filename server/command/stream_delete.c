@@ -75,7 +75,7 @@ static bool stream_delete_parse_count(struct call *call, int at, struct stream_d
 /* Reads the arguments from argv[at] on. False: the error is in the reply. */
 static bool stream_delete_parse(struct call *call, int at, struct stream_delete_args *args)
 {
-    *args = (struct stream_delete_args){ 0 };
+    *args = (struct stream_delete_args){};
     while (at < call->argc) {
         if (stream_parse_references(call->argv[at], &args->references)) {
             at++;
@@ -159,7 +159,7 @@ static void stream_xackdel(struct call *call)
 /* ---- The table ---- */
 
 static const struct command_arg ids_block[] = { ARG("numids", ARG_INTEGER),
-    ARG_MANY("id", ARG_STRING), { 0 } };
+    ARG_MANY("id", ARG_STRING), {} };
 
 const struct command stream_delete_commands[] = {
     { "xackdel", stream_xackdel, -6, CMD_WRITE | CMD_FAST,
@@ -179,5 +179,5 @@ const struct command stream_delete_commands[] = {
         .summary = "Removes entries from a stream, taking its consumer groups into account",
         .args = ARGS(KEY_ARG, CHOICE("condition", ARG_OPTIONAL, stream_references_args),
             { "ids", ARG_BLOCK, 0, "IDS", 0, NULL, ids_block }) },
-    { 0 }
+    {}
 };

@@ -234,7 +234,7 @@ struct pending_args {
 static bool stream_xpending_parse(struct call *call, struct pending_args *args)
 {
     int first = 3;
-    *args = (struct pending_args){ 0 };
+    *args = (struct pending_args){};
     if (call->argc < 6 || call->argc > 9) {
         call_error_syntax(call);
         return false;
@@ -313,11 +313,11 @@ static void stream_xpending(struct call *call)
 #define GROUPNAME_ARG ARG("groupname", ARG_STRING)
 
 static const struct command_arg position_choice[] = { ARG("id", ARG_STRING), TOKEN("new_id", "$"),
-    { 0 } };
+    {} };
 static const struct command_arg filter_block[] = { OPTION("min-idle-time", ARG_INTEGER, "IDLE",
                                                        "6.2.0"),
     ARG("start", ARG_STRING), ARG("end", ARG_STRING), ARG("count", ARG_INTEGER),
-    OPTION("consumer", ARG_STRING, NULL, NULL), { 0 } };
+    OPTION("consumer", ARG_STRING, NULL, NULL), {} };
 
 static const struct command xgroup_subcommands[] = {
     { "create", stream_xgroup_create, -5, CMD_WRITE | CMD_DENYOOM,
@@ -348,7 +348,7 @@ static const struct command xgroup_subcommands[] = {
         .history = HISTORY({ "7.0.0", "New option `ENTRIESREAD`" }),
         .args = ARGS(KEY_ARG, GROUPNAME_ARG, CHOICE("id", 0, position_choice),
             OPTION("entries_read", ARG_INTEGER, "ENTRIESREAD", NULL)) },
-    { 0 }
+    {}
 };
 
 const struct command stream_group_commands[] = {
@@ -366,5 +366,5 @@ const struct command stream_group_commands[] = {
         .history = HISTORY({ "6.2.0", "New option `IDLE`; either ID may be exclusive" }),
         .args = ARGS(KEY_ARG, GROUP_ARG,
             { "filters", ARG_BLOCK, ARG_OPTIONAL, NULL, 0, NULL, filter_block }) },
-    { 0 }
+    {}
 };

@@ -3,6 +3,7 @@
 #include "server/request/command_rows.h"
 #include "server/request/help.h"
 #include "server/type/stream_idmp.h"
+#include <stdckdint.h>
 
 enum { FULL_DEFAULT = 10 }; /* entries and pending entries that FULL lists without COUNT */
 
@@ -64,7 +65,7 @@ static void stream_info_count_complete(struct tree_count *count, int depth)
 
 static size_t stream_info_count_tree_nodes(const struct stream *stream)
 {
-    struct tree_count count = { 0 };
+    struct tree_count count = {};
     char previous[STREAM_ID_BYTES], next[STREAM_ID_BYTES];
     for (size_t i = 0; i < stream_node_count(stream); i++) {
         stream_id_encode(stream_node_id(stream, i), next);
@@ -275,7 +276,7 @@ static void stream_xinfo_groups(struct call *call)
 static int64_t stream_info_since(const struct call *call, int64_t time)
 {
     int64_t since;
-    return __builtin_sub_overflow(call->now, time, &since) ? INT64_MAX : since < 0 ? 0 : since;
+    return ckd_sub(&since, call->now, time) ? INT64_MAX : since < 0 ? 0 : since;
 }
 
 static void stream_xinfo_consumers(struct call *call)
@@ -306,8 +307,7 @@ static void stream_xinfo_consumers(struct call *call)
 
 /* ---- The table ---- */
 
-static const struct command_arg full_block[] = { OPTION("count", ARG_INTEGER, "COUNT", NULL),
-    { 0 } };
+static const struct command_arg full_block[] = { OPTION("count", ARG_INTEGER, "COUNT", NULL), {} };
 
 static const struct command xinfo_subcommands[] = {
     { "consumers", stream_xinfo_consumers, 4, CMD_READONLY,
@@ -329,7 +329,7 @@ static const struct command xinfo_subcommands[] = {
             { "7.0.0", "New fields `entries-added`, `max-deleted-entry-id`, "
                        "`recorded-first-entry-id`, `entries-read` and `lag`" }),
         .args = ARGS(KEY_ARG, { "full", ARG_BLOCK, ARG_OPTIONAL, "FULL", 0, NULL, full_block }) },
-    { 0 }
+    {}
 };
 
 const struct command stream_info_commands[] = {
@@ -337,5 +337,5 @@ const struct command stream_info_commands[] = {
         .complexity = "Depends on the subcommand",
         .summary = "Describes streams and their consumer groups",
         .subcommands = xinfo_subcommands },
-    { 0 }
+    {}
 };

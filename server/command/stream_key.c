@@ -190,7 +190,7 @@ void stream_effect_position(
 /* ---- Removing entries that groups refer to ---- */
 
 const struct command_arg stream_references_args[] = { TOKEN("keepref", "KEEPREF"),
-    TOKEN("delref", "DELREF"), TOKEN("acked", "ACKED"), { 0 } };
+    TOKEN("delref", "DELREF"), TOKEN("acked", "ACKED"), {} };
 
 bool stream_parse_references(struct bytes word, enum stream_references *references)
 {

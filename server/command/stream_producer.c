@@ -124,7 +124,7 @@ static bool stream_xcfgset_parse_value(
 /* A limit that is not given is 0. False: the error is in the reply. */
 static bool stream_xcfgset_parse(struct call *call, struct stream_idmp_limits *limits)
 {
-    *limits = (struct stream_idmp_limits){ 0 };
+    *limits = (struct stream_idmp_limits){};
     bool ok = call->argc > 2;
     if (!ok)
         reply_error(call->reply, "At least one parameter must be specified");
@@ -177,5 +177,5 @@ const struct command stream_producer_commands[] = {
         .summary = "Sets the idempotent ID of an entry, for replication and AOF files",
         .args = ARGS(KEY_ARG, ARG("pid", ARG_STRING), ARG("iid", ARG_STRING),
             ARG("stream-id", ARG_STRING)) },
-    { 0 }
+    {}
 };

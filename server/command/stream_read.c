@@ -9,6 +9,7 @@
 
 #include "common/memory.h"
 #include "common/number.h"
+#include <stdckdint.h>
 #include <stdlib.h>
 
 struct read_args {
@@ -249,7 +250,7 @@ static void stream_read_claim(struct call *call, const struct key *key, struct s
     struct stream_pending *pending = stream_pending_give(group, id, consumer);
     consumer->active_ms = call->now;
     int64_t idle_ms;
-    if (__builtin_sub_overflow(call->now, pending->delivered_ms, &idle_ms))
+    if (ckd_sub(&idle_ms, call->now, pending->delivered_ms))
         idle_ms = INT64_MAX; /* RESTORE accepts any time */
     stream_read_reply_counted(call, &entry, idle_ms, pending->deliveries++);
     stream_pending_set_time(group, pending, call->now);
@@ -450,9 +451,9 @@ static void stream_xreadgroup(struct call *call)
 /* ---- The table ---- */
 
 static const struct command_arg streams_block[] = { ARG_MANY("key", ARG_KEY),
-    ARG_MANY("id", ARG_STRING), { 0 } };
+    ARG_MANY("id", ARG_STRING), {} };
 static const struct command_arg group_block[] = { ARG("group", ARG_STRING),
-    ARG("consumer", ARG_STRING), { 0 } };
+    ARG("consumer", ARG_STRING), {} };
 
 #define STREAMS_KEYS(start)                                                                        \
     KEYS({ KEY_BEGIN_KEYWORD, KEY_RO | KEY_ACCESS, start, "STREAMS", KEY_FIND_RANGE, -1, 1, 2, 0,  \
@@ -483,5 +484,5 @@ const struct command stream_read_commands[] = {
             OPTION("min-idle-time", ARG_INTEGER, "CLAIM", "8.4.0"),
             { "noack", ARG_PURE_TOKEN, ARG_OPTIONAL, "NOACK", 0, NULL, NULL },
             { "streams", ARG_BLOCK, 0, "STREAMS", 0, NULL, streams_block }) },
-    { 0 }
+    {}
 };

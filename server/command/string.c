@@ -8,6 +8,7 @@
 
 #include "common/number.h"
 #include <math.h>
+#include <stdckdint.h>
 
 /* ---- SET and its older forms ---- */
 
@@ -47,7 +48,7 @@ static void string_set_value(
 static void string_set(struct call *call)
 {
     struct key key;
-    struct string_args args = { 0 };
+    struct string_args args = {};
     int64_t expiry = ENTRY_NO_EXPIRY;
     if (call->argc > 3 && (!string_parse_args(call, 3, STRING_ARGS_OF_SET, &args) ||
                               !string_parse_args_expiry(call, &args, &expiry)))
@@ -146,7 +147,7 @@ static void string_getex(struct call *call)
     struct key key;
     bool wrong;
     int64_t expiry;
-    struct string_args args = { 0 };
+    struct string_args args = {};
     if (!string_parse_args(call, 2, STRING_ARGS_OF_GETEX, &args))
         return;
     if (!key_read_type(call, 1, TYPE_STRING, &key, &wrong)) {
@@ -262,7 +263,7 @@ static void string_setrange(struct call *call)
         return;
     }
     int64_t size;
-    if (__builtin_add_overflow(offset, (int64_t)value.len, &size))
+    if (ckd_add(&size, offset, (int64_t)value.len))
         size = INT64_MAX;
     if (string_is_too_long(call, size))
         return;
@@ -289,7 +290,7 @@ static void string_increment(struct call *call, int64_t by)
         reply_error(call->reply, "value is not an integer or out of range");
         return;
     }
-    if (__builtin_add_overflow(value, by, &value)) {
+    if (ckd_add(&value, value, by)) {
         reply_error(call->reply, "increment or decrement would overflow");
         return;
     }
@@ -372,15 +373,15 @@ static const struct command_arg expiration_args[] = { { "seconds", ARG_INTEGER, 
     { "milliseconds", ARG_INTEGER, 0, "PX", 0, "2.6.12", NULL },
     { "unix-time-seconds", ARG_UNIX_TIME, 0, "EXAT", 0, "6.2.0", NULL },
     { "unix-time-milliseconds", ARG_UNIX_TIME, 0, "PXAT", 0, "6.2.0", NULL },
-    { "keepttl", ARG_PURE_TOKEN, 0, "KEEPTTL", 0, "6.0.0", NULL }, { 0 } };
+    { "keepttl", ARG_PURE_TOKEN, 0, "KEEPTTL", 0, "6.0.0", NULL }, {} };
 static const struct command_arg getex_args[] = { WITH("seconds", ARG_INTEGER, "EX"),
     WITH("milliseconds", ARG_INTEGER, "PX"), WITH("unix-time-seconds", ARG_UNIX_TIME, "EXAT"),
-    WITH("unix-time-milliseconds", ARG_UNIX_TIME, "PXAT"), TOKEN("persist", "PERSIST"), { 0 } };
+    WITH("unix-time-milliseconds", ARG_UNIX_TIME, "PXAT"), TOKEN("persist", "PERSIST"), {} };
 static const struct command_arg condition_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"),
     { "ifeq-value", ARG_STRING, 0, "IFEQ", 0, "8.4.0", NULL },
     { "ifne-value", ARG_STRING, 0, "IFNE", 0, "8.4.0", NULL },
     { "ifdeq-digest", ARG_INTEGER, 0, "IFDEQ", 0, "8.4.0", NULL },
-    { "ifdne-digest", ARG_INTEGER, 0, "IFDNE", 0, "8.4.0", NULL }, { 0 } };
+    { "ifdne-digest", ARG_INTEGER, 0, "IFDNE", 0, "8.4.0", NULL }, {} };
 
 /* INCR, DECR and the like. */
 #define NUMBER_ROW(name, function, arity, version, text, arguments)                                \
@@ -476,5 +477,5 @@ const struct command string_commands[] = {
         .summary = "Returns the part of a string between two offsets",
         .args = ARGS(KEY_ARG, ARG("start", ARG_INTEGER), ARG("end", ARG_INTEGER)),
         .deprecated_since = "2.0.0", .replaced_by = "`GETRANGE`" },
-    { 0 }
+    {}
 };

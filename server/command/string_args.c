@@ -1,6 +1,7 @@
 #include "server/command/string_args.h"
 
 #include "common/number.h"
+#include <stdckdint.h>
 
 static bool string_refuse_expiry(struct call *call)
 {
@@ -16,9 +17,9 @@ bool string_parse_expiry(
         reply_error(call->reply, "value is not an integer or out of range");
         return false;
     }
-    if (value <= 0 || __builtin_mul_overflow(value, unit, &value))
+    if (value <= 0 || ckd_mul(&value, value, unit))
         return string_refuse_expiry(call);
-    if (kind == EXPIRY_RELATIVE && __builtin_add_overflow(value, call->now, &value))
+    if (kind == EXPIRY_RELATIVE && ckd_add(&value, value, call->now))
         return string_refuse_expiry(call);
     *expiry = value;
     return true;

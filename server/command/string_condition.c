@@ -145,7 +145,7 @@ static bool string_parse_delex(struct call *call, struct string_condition *condi
 static void string_delex(struct call *call)
 {
     struct key key;
-    struct string_condition condition = { 0 };
+    struct string_condition condition = {};
     if (!string_parse_delex(call, &condition))
         return;
     key_write(call, 1, &key);
@@ -165,7 +165,7 @@ static unsigned string_delex_key_flags(const struct bytes *argv, int argc)
 
 static const struct command_arg delex_args[] = { WITH("ifeq-value", ARG_STRING, "IFEQ"),
     WITH("ifne-value", ARG_STRING, "IFNE"), WITH("ifdeq-digest", ARG_INTEGER, "IFDEQ"),
-    WITH("ifdne-digest", ARG_INTEGER, "IFDNE"), { 0 } };
+    WITH("ifdne-digest", ARG_INTEGER, "IFDNE"), {} };
 
 const struct command string_condition_commands[] = {
     { "delex", string_delex, -2, CMD_WRITE | CMD_FAST,
@@ -181,5 +181,5 @@ const struct command string_condition_commands[] = {
     { "digest", string_digest, 2, CMD_READONLY | CMD_FAST, keys_first_ro, .group = "string",
         .since = "8.4.0", .complexity = "O(N) for a string of N bytes",
         .summary = "Returns the XXH3 hash of a string", .args = ARGS(KEY_ARG) },
-    { 0 }
+    {}
 };

@@ -70,7 +70,7 @@ static void string_msetnx(struct call *call)
 /* MSETEX count key value [key value ...] [NX | XX] [EX seconds | ... | KEEPTTL] */
 static void string_msetex(struct call *call)
 {
-    struct string_args args = { 0 };
+    struct string_args args = {};
     int64_t count, expiry;
     if (!count_parse(call, 1, 1, "invalid numkeys value", &count))
         return;
@@ -94,11 +94,11 @@ static void string_msetex(struct call *call)
 
 enum { WRITE = CMD_WRITE | CMD_DENYOOM };
 
-static const struct command_arg pair_args[] = { KEY_ARG, ARG("value", ARG_STRING), { 0 } };
+static const struct command_arg pair_args[] = { KEY_ARG, ARG("value", ARG_STRING), {} };
 static const struct command_arg expiration_args[] = { WITH("seconds", ARG_INTEGER, "EX"),
     WITH("milliseconds", ARG_INTEGER, "PX"), WITH("unix-time-seconds", ARG_UNIX_TIME, "EXAT"),
-    WITH("unix-time-milliseconds", ARG_UNIX_TIME, "PXAT"), TOKEN("keepttl", "KEEPTTL"), { 0 } };
-static const struct command_arg condition_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"), { 0 } };
+    WITH("unix-time-milliseconds", ARG_UNIX_TIME, "PXAT"), TOKEN("keepttl", "KEEPTTL"), {} };
+static const struct command_arg condition_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"), {} };
 
 const struct command string_many_commands[] = {
     { "mget", string_mget, -2, CMD_READONLY | CMD_FAST, keys_all_ro, .group = "string",
@@ -126,5 +126,5 @@ const struct command string_many_commands[] = {
         .summary = "Sets several keys at once, unless one of them exists",
         .tips = TIPS("request_policy:multi_shard", "response_policy:agg_min"),
         .args = ARGS({ "key_value", ARG_BLOCK, ARG_MULTIPLE, NULL, 0, NULL, pair_args }) },
-    { 0 }
+    {}
 };

@@ -65,7 +65,7 @@ static void zset_add_pairs(struct call *call, struct zset_addition *addition, in
 
 static void zset_zadd(struct call *call)
 {
-    struct zset_addition addition = { 0 };
+    struct zset_addition addition = {};
     int first = 2;
     while (first < call->argc && zset_zadd_parse_option(call->argv[first], &addition))
         first++;
@@ -127,7 +127,7 @@ static void zset_zcard(struct call *call)
 static void zset_reply_score(struct call *call, const struct entry *entry, struct bytes member)
 {
     double score;
-    struct zset zset = { 0 };
+    struct zset zset = {};
     if (entry)
         zset = zset_from_entry(entry);
     if (entry && zset_score(&zset, member, &score))
@@ -205,10 +205,10 @@ static void zset_zrevrank(struct call *call)
 
 /* ---- The table ---- */
 
-static const struct command_arg condition_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"), { 0 } };
-static const struct command_arg comparison_args[] = { TOKEN("gt", "GT"), TOKEN("lt", "LT"), { 0 } };
+static const struct command_arg condition_args[] = { TOKEN("nx", "NX"), TOKEN("xx", "XX"), {} };
+static const struct command_arg comparison_args[] = { TOKEN("gt", "GT"), TOKEN("lt", "LT"), {} };
 static const struct command_arg score_member_args[] = { ARG("score", ARG_DOUBLE),
-    ARG("member", ARG_STRING), { 0 } };
+    ARG("member", ARG_STRING), {} };
 
 const struct command zset_commands[] = {
     { "zadd", zset_zadd, -4, CMD_WRITE | CMD_DENYOOM | CMD_FAST, KEYS(ONE_KEY(KEY_RW | KEY_UPDATE)),
@@ -257,5 +257,5 @@ const struct command zset_commands[] = {
         .group = "sorted-set", .member = 2, .since = "1.2.0", .complexity = "O(1)",
         .summary = "Returns the score of a member",
         .args = ARGS(KEY_ARG, ARG("member", ARG_STRING)) },
-    { 0 }
+    {}
 };

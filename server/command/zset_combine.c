@@ -340,12 +340,12 @@ static void zset_zintercard(struct call *call)
 
 /* ---- The table ---- */
 
-static const struct key_spec counted_keys[] = { COUNTED_KEYS(1, KEY_RO | KEY_ACCESS), { 0 } };
+static const struct key_spec counted_keys[] = { COUNTED_KEYS(1, KEY_RO | KEY_ACCESS), {} };
 static const struct key_spec stored_keys[] = { ONE_KEY(KEY_OW | KEY_UPDATE),
-    COUNTED_KEYS(2, KEY_RO | KEY_ACCESS), { 0 } };
+    COUNTED_KEYS(2, KEY_RO | KEY_ACCESS), {} };
 
 static const struct command_arg aggregate_args[] = { TOKEN("sum", "SUM"), TOKEN("min", "MIN"),
-    TOKEN("max", "MAX"), { 0 } };
+    TOKEN("max", "MAX"), {} };
 
 #define STORE_ARGS                                                                                 \
     ARG("destination", ARG_KEY), ARG("numkeys", ARG_INTEGER),                                      \
@@ -359,8 +359,8 @@ static const struct command_arg aggregate_args[] = { TOKEN("sum", "SUM"), TOKEN(
     }
 
 static const struct command_arg combine_args[] = { COUNTED_KEY_ARGS, WEIGHING_ARGS,
-    OPTION("withscores", ARG_PURE_TOKEN, "WITHSCORES", NULL), { 0 } };
-static const struct command_arg store_args[] = { STORE_ARGS, WEIGHING_ARGS, { 0 } };
+    OPTION("withscores", ARG_PURE_TOKEN, "WITHSCORES", NULL), {} };
+static const struct command_arg store_args[] = { STORE_ARGS, WEIGHING_ARGS, {} };
 
 const struct command zset_combine_commands[] = {
     { "zdiff", zset_zdiff, -3, CMD_READONLY | CMD_MOVABLE_KEYS, counted_keys, .group = "sorted-set",
@@ -394,5 +394,5 @@ const struct command zset_combine_commands[] = {
         .group = "sorted-set", .since = "2.0.0",
         .complexity = "O(N+M*log(M)) with N members in all sets together, M in the result",
         .summary = "Stores the members that are in any of the sorted sets", .args = store_args },
-    { 0 }
+    {}
 };

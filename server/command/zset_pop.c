@@ -166,7 +166,7 @@ static void zset_bzmpop(struct call *call)
 
 enum { POP_ACCESS = KEY_RW | KEY_ACCESS | KEY_DELETE };
 
-static const struct command_arg where_args[] = { TOKEN("min", "MIN"), TOKEN("max", "MAX"), { 0 } };
+static const struct command_arg where_args[] = { TOKEN("min", "MIN"), TOKEN("max", "MAX"), {} };
 
 #define BLOCKING_POP_ROW(name, function, text)                                                     \
     { name, function, -3, CMD_WRITE | CMD_BLOCKING | CMD_FAST, KEYS(KEYS_AT(1, POP_ACCESS, -2)),   \
@@ -200,5 +200,5 @@ const struct command zset_pop_commands[] = {
         "zpopmax", zset_zpopmax, "Removes the members with the highest scores, and returns them"),
     POP_ROW(
         "zpopmin", zset_zpopmin, "Removes the members with the lowest scores, and returns them"),
-    { 0 }
+    {}
 };

@@ -166,7 +166,7 @@ static void zset_zscan(struct call *call)
 /* ---- The table ---- */
 
 static const struct command_arg options_args[] = { ARG("count", ARG_INTEGER),
-    OPTION("withscores", ARG_PURE_TOKEN, "WITHSCORES", NULL), { 0 } };
+    OPTION("withscores", ARG_PURE_TOKEN, "WITHSCORES", NULL), {} };
 
 const struct command zset_random_commands[] = {
     { "zrandmember", zset_zrandmember, -2, CMD_READONLY, KEYS(ONE_KEY(KEY_RO | KEY_ACCESS)),
@@ -183,5 +183,5 @@ const struct command zset_random_commands[] = {
         .tips = TIPS("nondeterministic_output"),
         .args =
             ARGS(KEY_ARG, MEMBER_SCAN_ARGS, OPTION("noscores", ARG_PURE_TOKEN, "NOSCORES", NULL)) },
-    { 0 }
+    {}
 };

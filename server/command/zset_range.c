@@ -274,9 +274,9 @@ static void zset_zremrangebylex(struct call *call)
 /* ---- The table ---- */
 
 static const struct command_arg sortby_args[] = { TOKEN("byscore", "BYSCORE"),
-    TOKEN("bylex", "BYLEX"), { 0 } };
+    TOKEN("bylex", "BYLEX"), {} };
 static const struct command_arg offset_count_args[] = { ARG("offset", ARG_INTEGER),
-    ARG("count", ARG_INTEGER), { 0 } };
+    ARG("count", ARG_INTEGER), {} };
 
 const struct command zset_range_commands[] = {
     { "zcount", zset_zcount, 4, CMD_READONLY | CMD_FAST, KEYS(ONE_KEY(KEY_RO | KEY_ACCESS)),
@@ -365,5 +365,5 @@ const struct command zset_range_commands[] = {
             { "offset_count", ARG_BLOCK, ARG_OPTIONAL, "LIMIT", 0, NULL, offset_count_args }),
         .deprecated_since = "6.2.0",
         .replaced_by = "`ZRANGE` with the `REV` and `BYSCORE` arguments" },
-    { 0 }
+    {}
 };

@@ -108,7 +108,7 @@ static void config_visit(
 
 void config_each(config_wants_fn *wants, config_visit_fn *visit, void *arg)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     for (const struct directive_name *named = directive_names(); named->name; named++)
         if (!wants || wants(arg, named->name, config_is_hidden(named)))
             config_visit(named, &text, visit, arg);
@@ -118,7 +118,7 @@ void config_each(config_wants_fn *wants, config_visit_fn *visit, void *arg)
 void config_visit_one(struct bytes name, config_visit_fn *visit, void *arg)
 {
     const struct directive_name *named = directive_find_name(name);
-    struct buffer text = { 0 };
+    struct buffer text = {};
     if (named)
         config_visit(named, &text, visit, arg);
     buffer_free(&text);

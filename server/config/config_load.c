@@ -75,7 +75,7 @@ static bool config_load_text(
 
 static bool config_load_file(struct loader *loader, const char *path, struct error *error)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     struct error reason;
     bool done = config_file_read(path, &text, &reason)
                     ? config_load_text(loader, path, buffer_bytes(&text), error)
@@ -254,7 +254,7 @@ static bool config_is_stdin(int argc, char **argv, int i)
 /* All are quoted, so that an error message shows where one ends. */
 static void config_quote_argument(const char *arg, struct buffer *lines)
 {
-    struct buffer word = { 0 };
+    struct buffer word = {};
     words_quote(&word, bytes_of(arg));
     bool is_quoted = word.data[0] == '"';
     buffer_printf(lines, is_quoted ? " %.*s" : " \"%.*s\"", (int)word.len, word.data);
@@ -289,7 +289,7 @@ static void config_arguments_to_lines(int argc, char **argv, struct buffer *line
 
 static bool config_load_arguments(struct loader *loader, int argc, char **argv, struct error *error)
 {
-    struct buffer lines = { 0 };
+    struct buffer lines = {};
     config_arguments_to_lines(argc, argv, &lines);
     bool done = config_load_text(loader, NULL, buffer_bytes(&lines), error);
     buffer_free(&lines);
@@ -298,7 +298,7 @@ static bool config_load_arguments(struct loader *loader, int argc, char **argv, 
 
 static bool config_load_stdin(struct loader *loader, struct error *error)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     struct error reason;
     bool done = config_file_read_descriptor(STDIN_FILENO, &text, &reason)
                     ? config_load_text(loader, "(standard input)", buffer_bytes(&text), error)
@@ -344,7 +344,7 @@ static bool config_check_combination(struct error *error)
 
 bool config_load(const char *path, int argc, char **argv, struct error *error)
 {
-    struct loader loader = { 0 };
+    struct loader loader = {};
     bool from_stdin = path && strcmp(path, "-") == 0;
     if (from_stdin)
         path = NULL;

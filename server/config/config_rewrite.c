@@ -30,7 +30,7 @@ struct survey {
  * frees the words in either case. */
 static const struct directive *config_row_of_line(struct bytes line, struct words *words)
 {
-    *words = (struct words){ 0 };
+    *words = (struct words){};
     size_t start = 0;
     while (start < line.len && (line.data[start] == ' ' || line.data[start] == '\t'))
         start++;
@@ -154,8 +154,8 @@ bool config_rewrite(bool defaults, struct error *error)
     const char *path = config_path();
     if (path[0] == '\0')
         return error_set(error, "The server is running without a config file");
-    struct buffer old = { 0 }, new = { 0 };
-    struct survey survey = { 0 };
+    struct buffer old = {}, new = {};
+    struct survey survey = {};
     config_change_lock();
     bool done = path_is_missing(path) || config_file_read(path, &old, error);
     if (done) {

@@ -619,7 +619,7 @@ const struct directive config_directives[] = {
         ANY, "128"),
     SIZE("zset-max-listpack-value", "zset-max-ziplist-value", ZSET_MAX_LISTPACK_VALUE, 0, 0, ANY,
         "64"),
-    { 0 },
+    {},
 };
-_Static_assert(sizeof(config_directives) / sizeof(config_directives[0]) <= DIRECTIVES_MAX,
+static_assert(sizeof(config_directives) / sizeof(config_directives[0]) <= DIRECTIVES_MAX,
     "DIRECTIVES_MAX must be raised");

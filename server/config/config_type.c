@@ -44,7 +44,7 @@ static bool config_copy_text(struct config_value *value, struct bytes bytes, str
 static void config_write_quoted(
     const struct directive *row, const struct config_value *value, struct buffer *out)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     row->type->format(row, value, &text);
     buffer_printf(out, "%s ", row->name);
     words_quote(out, buffer_bytes(&text));
@@ -236,7 +236,7 @@ static bool config_parse_choice(const struct directive *row, const struct bytes 
 {
     if (!config_check_one_word(count, error))
         return false;
-    struct buffer names = { 0 };
+    struct buffer names = {};
     for (const struct config_choice *choice = row->choices; choice->name; choice++) {
         if (bytes_is(words[0], choice->name)) {
             value->numbers[0] = choice->value;
@@ -402,7 +402,7 @@ const struct config_type config_type_text = { 0, config_parse_text, config_forma
 static bool config_join_words(
     struct config_value *value, const struct bytes *words, size_t count, struct error *error)
 {
-    struct buffer joined = { 0 };
+    struct buffer joined = {};
     for (size_t i = 0; i < count; i++) {
         if (joined.len)
             buffer_append_char(&joined, ' ');
@@ -430,7 +430,7 @@ static bool config_parse_percentiles(const struct directive *row, const struct b
 {
     if (!config_parse_words(row, words, count, value, error))
         return false;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     for (char *at = value->text, *end; *at; at = end + strspn(end, " "))
         buffer_printf(&text, "%s%.9g", text.len > 0 ? " " : "", strtod(at, &end));
     bool done = config_copy_text(value, text.data ? buffer_bytes(&text) : BYTES(""), error);
@@ -506,7 +506,7 @@ bool directive_parse(const struct directive *row, const struct bytes *words, siz
 
 void directive_default(const struct directive *row, struct config_value *value)
 {
-    *value = (struct config_value){ 0 };
+    *value = (struct config_value){};
     if (row->initial_number) {
         value->numbers[0] = row->initial_number();
         return;

@@ -6,7 +6,7 @@
 
 void config_value_read(const struct directive *row, struct config_value *value)
 {
-    *value = (struct config_value){ 0 };
+    *value = (struct config_value){};
     /* The working directory may have been renamed since it was set. */
     if (row->id == CONFIG_DIR && (value->text = getcwd(NULL, 0)) != NULL)
         value->len = strlen(value->text);

@@ -8,7 +8,7 @@
 static void acl_log_denial(const struct session *session, enum acl_reason reason,
     enum acl_context context, struct bytes object, struct bytes user)
 {
-    struct buffer client = { 0 };
+    struct buffer client = {};
     client_describe(&client, session, clock_unix_ms());
     acl_log_add(reason, context, object, user, buffer_bytes(&client));
     buffer_free(&client);

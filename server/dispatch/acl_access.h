@@ -26,7 +26,7 @@ static inline void acl_rights_free(struct acl_rights *rights)
 {
     if (rights->copy)
         acl_user_free(rights->copy);
-    *rights = (struct acl_rights){ 0 };
+    *rights = (struct acl_rights){};
 }
 
 /* The session of every call that has `in_script`. It has no account of its own. */

@@ -92,7 +92,7 @@ static void admission_refuse_unknown(const struct request *request, struct reply
             (int)(argv[1].len < 128 ? argv[1].len : 128), argv[1].data, upper);
         return;
     }
-    struct buffer args = { 0 };
+    struct buffer args = {};
     for (int i = 1; i < request->argc && args.len < 128; i++) {
         size_t room = 128 - args.len;
         buffer_printf(

@@ -15,6 +15,7 @@
 #include "server/sys/clock.h"
 #include "server/sys/periodic.h"
 #include <math.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 
 size_t block_limited(void)
@@ -124,8 +125,7 @@ void block_on_keys(struct call *call, const struct block_wish *wish)
     waiter->also_gone = wish->also_gone;
     waiter->polls = wish->polls;
     waiter->as_primary = !(condition_all() & CONDITION_REPLICA);
-    if (wish->timeout_ms > 0 &&
-        __builtin_add_overflow(clock_monotonic_ms(), wish->timeout_ms, &waiter->deadline))
+    if (wish->timeout_ms > 0 && ckd_add(&waiter->deadline, clock_monotonic_ms(), wish->timeout_ms))
         waiter->deadline = INT64_MAX;
     block_copy_session(&waiter->stand_in, call->session);
     size_t request_size;

@@ -5,7 +5,6 @@
 
 #include "common/buffer.h"
 #include "server/store/store.h"
-#include <stdbool.h>
 
 struct block_waiter;
 struct executor;

@@ -7,7 +7,6 @@
 #include "common/bytes.h"
 #include "server/store/slot_lock.h"
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { BUSY_SLOW_US = 1000 };

@@ -47,7 +47,7 @@ const char *client_capabilities(const struct session *session)
 
 void client_describe(struct buffer *out, const struct session *session, int64_t now)
 {
-    struct session_figures figures = { 0 };
+    struct session_figures figures = {};
     if (session->connection)
         session->executor->measure(session, &figures);
     buffer_printf(out, "id=%llu addr=%s laddr=%s fd=%d name=%s age=%lld idle=%lld flags=",

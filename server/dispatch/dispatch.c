@@ -315,7 +315,7 @@ static bool dispatch_is_served(struct call *call, size_t key_count)
  * replica. */
 static void dispatch_drop_replica(struct call *call)
 {
-    struct buffer replica = { 0 };
+    struct buffer replica = {};
     client_describe(&replica, call->session, call->now);
     log_write(LOG_WARNING, "Replica generated a reply to command '%s', disconnecting it: %.*s",
         call->entry->name, (int)replica.len, replica.data);

@@ -311,7 +311,7 @@ static void evict_announce(
     if (condition_all() & CONDITION_REPLICA) {
         journal_note_omission(journal);
     } else if (journal_is_active(journal)) {
-        struct buffer effect = { 0 };
+        struct buffer effect = {};
         struct bytes verb =
             config_is(CONFIG_LAZYFREE_LAZY_EVICTION) ? BYTES("UNLINK") : BYTES("DEL");
         resp_write_command(&effect, (struct bytes[]){ verb, name }, 2);
@@ -435,7 +435,7 @@ static bool evict_is_allowed(void)
 /* Evicts until memory is within the limit or time runs out. False: no key may be evicted. */
 static bool evict_until_within_limit(struct executor *executor, size_t over)
 {
-    static _Thread_local struct evictor evictor;
+    static thread_local struct evictor evictor;
     int64_t policy = config_number(CONFIG_MAXMEMORY_POLICY);
     int64_t start = clock_monotonic_us(), limit = evict_time_limit();
     size_t freed = 0;

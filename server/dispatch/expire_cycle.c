@@ -266,7 +266,7 @@ static bool expire_cycle_choose_database(
 
 bool expire_cycle_is_needed(struct store *store)
 {
-    struct round round = { 0 };
+    struct round round = {};
     return expire_cycle_is_allowed() && expire_cycle_choose_database(store, &round, 0, 0);
 }
 
@@ -318,7 +318,7 @@ struct busy_slot {
 
 enum { BUSY_SLOTS = 16 }; /* that a worker waits for at once */
 static struct busy_slot busy_slots[EXECUTORS_MAX][BUSY_SLOTS];
-static _Thread_local int64_t busy_budget_us; /* time left for busy slots until the next tick */
+static thread_local int64_t busy_budget_us; /* time left for busy slots until the next tick */
 
 static void expire_cycle_take_turn(void *arg)
 {
@@ -375,8 +375,8 @@ static void expire_cycle_await_slot(struct executor *executor, const struct roun
 
 static void expire_cycle_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
-    static _Thread_local struct round round;
-    static _Thread_local bool placed;
+    static thread_local struct round round;
+    static thread_local bool placed;
     if (!expire_cycle_is_allowed())
         return;
     if (!placed) {

@@ -3,7 +3,6 @@
 #define SERVER_DISPATCH_EXPIRE_CYCLE_H
 
 #include "common/buffer.h"
-#include <stdbool.h>
 
 struct entry;
 struct executor;

@@ -19,7 +19,7 @@
 #ifdef SLOTD_CHECKS
 /* The keys of the last long request, with a bit for each argument: finding them again for each key
  * would take too long. */
-static _Thread_local struct {
+static thread_local struct {
     const struct bytes *argv;
     int argc;
     uint64_t hash; /* of the first key */

@@ -62,7 +62,7 @@ static bool prefetch_begin_member(struct look *look, struct request *request)
 
 void prefetch_members(struct request *requests, size_t count)
 {
-    struct look look = { 0 };
+    struct look look = {};
     size_t members = 0;
     for (size_t i = 0; i < count; i++) {
         requests[i].has_member = prefetch_begin_member(&look, &requests[i]);

@@ -86,5 +86,5 @@ unsigned slot_scan_prefetch(struct store *store, unsigned database, unsigned num
 void slot_scan_free(struct slot_scan *scan)
 {
     free(scan->entries);
-    *scan = (struct slot_scan){ 0 };
+    *scan = (struct slot_scan){};
 }

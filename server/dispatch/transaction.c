@@ -268,7 +268,7 @@ static bool transaction_is_served(struct call *call, struct slot *first, size_t 
 
 bool transaction_is_here(struct call *call)
 {
-    struct exec_slots all = { 0 };
+    struct exec_slots all = {};
     if (!dispatch_is_cluster() || !call->session->transaction)
         return true;
     transaction_find_slots(call, &all);
@@ -411,7 +411,7 @@ static void transaction_run_all(struct call *exec)
     struct executor *executor = exec->executor;
     struct session *session = exec->session;
     struct transaction *transaction = session->transaction;
-    struct acl_rights rights = { 0 };
+    struct acl_rights rights = {};
     bool may_park = transaction->flags & CMD_PARKS && executor->post;
     session->last_command = exec->entry->id + 1; /* for a CLIENT INFO in the transaction */
     if (may_park)
@@ -535,7 +535,7 @@ static void transaction_exec(struct call *call)
         reply_error(call->reply, "EXEC without MULTI");
         return;
     }
-    struct exec_slots all = { 0 };
+    struct exec_slots all = {};
     transaction_find_slots(call, &all);
     bool crossing = false;
     /* A primary sends the writes of a script as a transaction, and a script may use several
@@ -596,5 +596,5 @@ const struct command transaction_commands[] = {
     { "unwatch", transaction_unwatch, 1,
         CMD_NOSCRIPT | CMD_LOADING | CMD_STALE | CMD_FAST | CMD_ALLOW_BUSY, .group = "transactions",
         .since = "2.2.0", .complexity = "O(1)", .summary = "Stops watching all keys" },
-    { 0 }
+    {}
 };

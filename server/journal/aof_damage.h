@@ -3,7 +3,6 @@
 #define SERVER_JOURNAL_AOF_DAMAGE_H
 
 #include "common/bytes.h"
-#include <stdbool.h>
 #include <stdint.h>
 
 /* tail: from the end of the last complete command to the end of the file. Returns why this is not

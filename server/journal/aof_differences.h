@@ -5,7 +5,6 @@
 #ifndef SERVER_JOURNAL_AOF_DIFFERENCES_H
 #define SERVER_JOURNAL_AOF_DIFFERENCES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct aof;

@@ -22,7 +22,7 @@
 static const char EMPTY_RDB[] = "REDIS0010\xff\0\0\0\0\0\0\0";
 enum { EMPTY_RDB_LEN = 9 + 1 + 8 };
 enum { SELECT_MAX = 33 }; /* bytes that a new increment may have before the manifest lists it */
-_Static_assert(sizeof EMPTY_RDB == EMPTY_RDB_LEN, "the literal's own zero is the last of the sum");
+static_assert(sizeof EMPTY_RDB == EMPTY_RDB_LEN, "the literal's own zero is the last of the sum");
 
 bool aof_files_error(
     const struct aof_files *files, const char *name, const char *what, struct error *error)
@@ -35,7 +35,7 @@ bool aof_files_error(
 
 static char *aof_files_join_name(const char *a, const char *b, const char *c)
 {
-    struct buffer buffer = { 0 };
+    struct buffer buffer = {};
     buffer_printf(&buffer, "%s%s%s", a, b, c);
     buffer_terminate(&buffer);
     return buffer.data;
@@ -80,7 +80,7 @@ bool aof_files_open(struct aof_files *files, const char *dir, const char *dirnam
     files->temporary_manifest = aof_files_join_name("temp-", filename, ".manifest");
     files->temporary_increment = aof_files_join_name("temp-", filename, ".incr");
     files->temporary_base = aof_files_join_name("temp-rewriteaof-", filename, ".base");
-    struct buffer path = { 0 };
+    struct buffer path = {};
     buffer_printf(&path, "%s/%s/%s", dir, dirname, files->temporary_base);
     buffer_terminate(&path);
     files->base_path = path.data;
@@ -159,7 +159,7 @@ bool aof_files_reopen(struct aof_files *files, struct aof_manifest *manifest, st
     files->fd = -1;
     files->manifest_read = false;
     aof_manifest_free(manifest);
-    *manifest = (struct aof_manifest){ 0 };
+    *manifest = (struct aof_manifest){};
     return true;
 }
 
@@ -320,7 +320,7 @@ static bool aof_files_list_entry(const struct aof_files *files, const char *name
 static bool aof_files_list(
     const struct aof_files *files, struct aof_listing *listing, struct error *error)
 {
-    *listing = (struct aof_listing){ 0 };
+    *listing = (struct aof_listing){};
     int fd = openat(files->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
     bool good = true;
@@ -526,14 +526,14 @@ static bool aof_files_is_dangling(int at, const char *name)
 
 bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, struct error *error)
 {
-    *manifest = (struct aof_manifest){ 0 };
+    *manifest = (struct aof_manifest){};
     if (files->fd < 0)
         return true;
     struct aof_listing listing;
     if (!aof_files_list(files, &listing, error))
         return false;
     char *name = aof_files_manifest_name(files);
-    struct buffer text = { 0 };
+    struct buffer text = {};
     int fd = openat(files->fd, name, O_RDONLY | O_CLOEXEC);
     bool is_missing = fd < 0 && errno == ENOENT && !aof_files_is_dangling(files->fd, name);
     bool good = is_missing || (fd >= 0 && aof_files_read_whole(fd, &text));
@@ -550,7 +550,7 @@ bool aof_files_read(struct aof_files *files, struct aof_manifest *manifest, stru
                !aof_files_check_temporary(files, manifest, error) ||
                !aof_files_check_history(files, manifest, error)) {
         aof_manifest_free(manifest);
-        *manifest = (struct aof_manifest){ 0 };
+        *manifest = (struct aof_manifest){};
         good = false;
     }
     if (fd >= 0)
@@ -708,7 +708,7 @@ enum aof_write_result aof_files_write(
     struct aof_files *files, const struct aof_manifest *manifest, struct error *error)
 {
     enum aof_write_result result = AOF_MANIFEST_KEPT;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     char *name = aof_files_manifest_name(files);
     aof_manifest_write(manifest, &text);
     if (!aof_files_write_synced(files->fd, files->temporary_manifest, buffer_bytes(&text))) {
@@ -794,7 +794,7 @@ bool aof_files_find_old(struct aof_files *files, bool *found, struct error *erro
 
 bool aof_files_upgrade(struct aof_files *files, struct error *error)
 {
-    struct aof_manifest manifest = { 0 };
+    struct aof_manifest manifest = {};
     if (!aof_files_enter(files, true, error))
         return false;
     aof_manifest_add_old_base(&manifest, files->filename);

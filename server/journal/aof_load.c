@@ -456,7 +456,7 @@ static bool aof_load_file(struct input *in, struct error *error)
 bool aof_load_check(const struct aof_files *files, const char *name, bool last,
     const struct aof_loader *loader, struct aof_check *check, struct error *error)
 {
-    struct aof_load_result result = { 0 };
+    struct aof_load_result result = {};
     struct input in = { .files = files,
         .last = last,
         .check = check,
@@ -549,7 +549,7 @@ static bool aof_load_old_file(struct aof *aof, const struct aof_loader *loader,
     struct aof_load_result *result, struct error *error)
 {
     struct aof_files in_dir = aof->files;
-    struct aof_manifest manifest = { 0 };
+    struct aof_manifest manifest = {};
     in_dir.fd = in_dir.dir_fd;
     in_dir.dirname = ".";
     aof_manifest_add_old_base(&manifest, in_dir.filename);
@@ -584,13 +584,13 @@ static bool aof_load_directory(struct aof *aof, const struct aof_loader *loader,
 bool aof_load(struct aof *aof, const struct aof_loader *loader, struct aof_load_result *result,
     struct error *error)
 {
-    *result = (struct aof_load_result){ 0 };
+    *result = (struct aof_load_result){};
     pthread_mutex_lock(&aof->files_mutex);
     bool good = aof_load_directory(aof, loader, result, error);
     if (!good) { /* so the next rewrite keeps the files, see aof_files_keep_unread */
         aof->files.manifest_read = false;
         aof_manifest_free(&aof->manifest);
-        aof->manifest = (struct aof_manifest){ 0 };
+        aof->manifest = (struct aof_manifest){};
     }
     pthread_mutex_unlock(&aof->files_mutex);
     return good;

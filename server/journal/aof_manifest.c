@@ -17,12 +17,12 @@ bool aof_name_is_plain(struct bytes name)
 void aof_manifest_free(struct aof_manifest *manifest)
 {
     free(manifest->files);
-    *manifest = (struct aof_manifest){ 0 };
+    *manifest = (struct aof_manifest){};
 }
 
 void aof_manifest_copy(struct aof_manifest *to, const struct aof_manifest *from)
 {
-    *to = (struct aof_manifest){ 0 };
+    *to = (struct aof_manifest){};
     if (from->count > 0) {
         to->files = memory_copy(from->files, from->count * sizeof *from->files);
         to->count = to->capacity = from->count;
@@ -86,7 +86,7 @@ static bool aof_manifest_parse_field(
 static bool aof_manifest_parse_file(
     const struct words *words, struct aof_file *file, struct error *error)
 {
-    *file = (struct aof_file){ 0 };
+    *file = (struct aof_file){};
     if (words->count < 6 || words->count % 2 != 0)
         return error_set(error,
             "Invalid AOF manifest file format: expected \"file NAME seq NUMBER type b|h|i\"");
@@ -118,7 +118,7 @@ static bool aof_manifest_check_order(
 static bool aof_manifest_parse_line(
     struct bytes line, struct aof_manifest *manifest, struct error *error)
 {
-    struct words words = { 0 };
+    struct words words = {};
     struct aof_file file;
     if (line.len > AOF_MANIFEST_LINE_MAX)
         return error_set(error,
@@ -138,7 +138,7 @@ static bool aof_manifest_parse_line(
 
 bool aof_manifest_parse(struct bytes text, struct aof_manifest *manifest, struct error *error)
 {
-    *manifest = (struct aof_manifest){ 0 };
+    *manifest = (struct aof_manifest){};
     if (text.len > AOF_MANIFEST_MAX)
         return error_set(error, "the file is longer than %d bytes", AOF_MANIFEST_MAX);
     for (int number = 1; text.len > 0; number++) {

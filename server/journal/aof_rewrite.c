@@ -98,7 +98,7 @@ static int aof_rewrite_add_to_manifest(struct aof *aof, struct aof_manifest *nex
         return -1;
     aof_manifest_free(&aof->manifest);
     aof->manifest = *next;
-    *next = (struct aof_manifest){ 0 };
+    *next = (struct aof_manifest){};
     return result == AOF_MANIFEST_WRITTEN ? 0 : -1;
 }
 
@@ -274,7 +274,7 @@ static void aof_rewrite_adopt_files(struct aof *aof, struct replacement *next)
 {
     aof_manifest_free(&aof->manifest);
     aof->manifest = next->manifest;
-    next->manifest = (struct aof_manifest){ 0 };
+    next->manifest = (struct aof_manifest){};
     atomic_store(&aof->base_size, next->base_size);
     atomic_store(&aof->other_size, next->base_size);
     pthread_mutex_lock(&aof->mutex);

@@ -2,8 +2,6 @@
 #ifndef SERVER_JOURNAL_AOF_REWRITE_H
 #define SERVER_JOURNAL_AOF_REWRITE_H
 
-#include <stdbool.h>
-
 struct aof;
 
 enum aof_rewrite_state {

@@ -4,7 +4,6 @@
 #define SERVER_JOURNAL_AOF_SYNC_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum aof_sync_phase { AOF_SYNC_IDLE, AOF_SYNC_WORKING, AOF_SYNC_DONE, AOF_SYNC_QUIT };

@@ -12,7 +12,6 @@
 #ifndef SERVER_JOURNAL_GATE_H
 #define SERVER_JOURNAL_GATE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

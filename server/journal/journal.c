@@ -199,7 +199,7 @@ int64_t journal_append_raw(struct journal *journal, int db, struct bytes request
     if (__builtin_expect(request.len < LARGE, 1))
         return journal_append_bytes(journal, db, false, request, NULL, NULL);
     return journal_append_bytes(
-        journal, db, false, (struct bytes){ 0 }, journal_fill_blocks(journal, request), NULL);
+        journal, db, false, (struct bytes){}, journal_fill_blocks(journal, request), NULL);
 }
 
 int64_t journal_append_transaction(

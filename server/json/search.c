@@ -125,7 +125,7 @@ static bool json_walk_operand(
 
 static int json_order_strings(struct json a, struct json b)
 {
-    struct buffer first = { 0 }, second = { 0 };
+    struct buffer first = {}, second = {};
     int order = bytes_compare(json_unescape(&a, &first), json_unescape(&b, &second));
     buffer_free(&first);
     buffer_free(&second);

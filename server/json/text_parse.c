@@ -154,7 +154,7 @@ size_t json_escaped_size(struct bytes plain)
 
 struct json json_escape(struct bytes plain)
 {
-    struct buffer stored = { 0 };
+    struct buffer stored = {};
     for (size_t i = 0; i < plain.len; i++)
         json_store_byte(&stored, plain.data[i]);
     struct json string = json_make_string(buffer_bytes(&stored));

@@ -59,8 +59,8 @@ static void export_select(struct exporter *exporter, unsigned database)
 static bool export_take_effects(struct exporter *exporter)
 {
     struct export_output *output = &exporter->link.output;
-    struct buffer effects = { 0 };
-    struct temporary memory = { 0 };
+    struct buffer effects = {};
+    struct temporary memory = {};
     struct error error;
     bool ok = slot_export_take_effects(exporter->capture, &effects, &memory, &error);
     exporter->job->queued = effects.len;
@@ -164,8 +164,8 @@ static bool export_write_piece(struct exporter *exporter)
 /* Sends the keys that a slot had in one database when its export began. */
 static bool export_copy_table(struct exporter *exporter, struct slot *slot)
 {
-    struct table old_values = { 0 };
-    struct temporary memory = { 0 };
+    struct table old_values = {};
+    struct temporary memory = {};
     export_select(exporter, store_slot_database(slot_job_store(), slot));
     exporter->ok = true;
     for (uint64_t position = 0; exporter->ok && position != TABLE_SCAN_END;) {
@@ -492,7 +492,7 @@ static bool export_check(const struct cluster_view *view, const struct slot_job_
 bool export_start(struct slot_job_spec *specs, size_t count, struct error *error)
 {
     const struct cluster_view *view = current_view_hold();
-    struct slot_set all = { 0 };
+    struct slot_set all = {};
     slot_job_lock();
     bool ok = slot_job_check_room(count, error);
     for (size_t i = 0; ok && i < count; i++)

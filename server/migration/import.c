@@ -60,7 +60,7 @@ static void import_deliver(void *arg)
     bool must_close = job->received & SESSION_MUST_CLOSE;
     slot_job_lock();
     struct buffer messages = job->outbox;
-    job->outbox = (struct buffer){ 0 };
+    job->outbox = (struct buffer){};
     slot_job_unlock();
     if (session && must_close) {
         job->executor->close(session);
@@ -272,7 +272,7 @@ static bool import_find_foreign(const struct slot_job *job, struct slot_set *for
     const struct cluster_view *view = current_view_hold();
     const struct node_id *shard = &view->nodes[view->myself].shard_id;
     bool owns_all = true;
-    *foreign = (struct slot_set){ 0 };
+    *foreign = (struct slot_set){};
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         uint16_t owner = view->owner[slot];
         if (!slot_set_has(&job->spec.slots, slot) || owner == view->myself)
@@ -338,7 +338,7 @@ void import_resume(struct slot_job *job)
     if (!import_find_foreign(job, &foreign)) {
         slot_job_stop(job, "A failover occurred during slot import");
         if (result == HANDOVER_LOST)
-            foreign = (struct slot_set){ 0 };
+            foreign = (struct slot_set){};
         import_give_up(job, is_complete ? &foreign : &job->spec.slots);
         return;
     }

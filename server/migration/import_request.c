@@ -45,7 +45,7 @@ static bool import_request_check_reply(struct slot_job *job, char *line)
 /* Returns when the source's session has joined the job, or the job is stopped. */
 static void import_request_repeat(struct slot_job *job, struct migrate_connection *connection)
 {
-    struct buffer command = { 0 };
+    struct buffer command = {};
     char line[MIGRATE_LINE_MAX];
     int64_t end = clock_monotonic_ms() + job_connection_timeout_ms();
     slot_job_append_command(&command,
@@ -108,7 +108,7 @@ static bool import_request_find_source(
 static bool import_request_check_jobs(const struct slot_set *slots, struct error *error)
 {
     for (unsigned first = 0, last; slot_set_next_range(slots, &first, &last); first = last + 1) {
-        struct slot_set range = { 0 };
+        struct slot_set range = {};
         slot_set_add_range(&range, first, last);
         if (slot_job_find_overlap(&range))
             return error_set(error, "overlapping import exists for slot range: %u-%u", first, last);

@@ -44,7 +44,7 @@ bool job_connection_ask(
 static bool job_connection_authenticate(struct slot_job *job, struct migrate_connection *connection)
 {
     struct bytes user, password;
-    struct buffer command = { 0 };
+    struct buffer command = {};
     char line[MIGRATE_LINE_MAX] = "+";
     user.data = config_password(CONFIG_MASTERUSER, &user.len);
     password.data = config_password(CONFIG_MASTERAUTH, &password.len);
@@ -66,7 +66,7 @@ struct migrate_connection *job_connection_open(struct slot_job *job)
     const struct cluster_view *view = current_view_hold();
     uint16_t peer = cluster_view_find(view, bytes_of(id->text));
     struct address address =
-        peer == CLUSTER_NO_NODE ? (struct address){ 0 } : view->nodes[peer].address;
+        peer == CLUSTER_NO_NODE ? (struct address){} : view->nodes[peer].address;
     current_view_release(view);
     char port[NUMBER_TEXT_MAX];
     enum migrate_connection_status status;

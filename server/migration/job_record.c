@@ -47,7 +47,7 @@ bool job_record_parse_ranges(
 bool job_record_parse(
     const struct bytes *argv, int argc, struct job_words *words, struct error *error)
 {
-    *words = (struct job_words){ 0 };
+    *words = (struct job_words){};
     for (int at = 0; at < argc;) {
         struct bytes word = argv[at++];
         struct node_id *id = bytes_is(word, "NAME")     ? &words->spec.name
@@ -86,7 +86,7 @@ static void job_record_set_open(struct slot_job *job, struct slot **slots, size_
 
 static void job_record_journal(const char *const *words, const struct slot_set *slots)
 {
-    struct buffer command = { 0 };
+    struct buffer command = {};
     slot_job_append_command(&command, words, slots);
     journal_append_raw(slot_job_journal(), JOURNAL_NO_DB, buffer_bytes(&command));
     buffer_free(&command);
@@ -314,7 +314,7 @@ static void job_record_read_line(struct bytes line)
  * import has progressed. */
 static void job_record_read_field(struct bytes name, struct bytes value)
 {
-    struct slot_job_spec spec = { 0 };
+    struct slot_job_spec spec = {};
     if (bytes_is(name, "slot-import") && node_id_parse(bytes_cut(&value, ' '), &spec.name) &&
         slot_set_parse(value, &spec.slots, NULL))
         job_record_begin(NULL, &spec, true);
@@ -324,7 +324,7 @@ static void job_record_read_field(struct bytes name, struct bytes value)
 
 static void job_record_forget_all(void)
 {
-    struct slot_job_spec all = { 0 };
+    struct slot_job_spec all = {};
     slot_set_add_range(&all.slots, 0, SLOT_COUNT - 1);
     slot_job_stop_all(&all.slots, "The data set was replaced");
     job_record_end_all(NULL, &all, &BYTES("The data set was replaced"));

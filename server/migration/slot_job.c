@@ -122,7 +122,7 @@ struct slot_job *slot_job_find_name(const struct node_id *name)
 
 bool slot_job_check_unused(unsigned slot, struct error *error)
 {
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     slot_set_add(&slots, slot);
     slot_job_lock();
     const struct slot_job *job = slot_job_find_overlap(&slots);
@@ -164,7 +164,7 @@ void slot_job_stop(struct slot_job *job, const char *reason)
 
 bool slot_job_fail(struct slot_job *job, const char *format, ...)
 {
-    struct buffer reason = { 0 };
+    struct buffer reason = {};
     va_list args;
     va_start(args, format);
     buffer_vprintf(&reason, format, args);
@@ -341,7 +341,7 @@ void slot_job_append_ranges(struct buffer *out, const struct slot_set *slots)
 void slot_job_append_command(
     struct buffer *out, const char *const *words, const struct slot_set *slots)
 {
-    struct buffer args = { 0 };
+    struct buffer args = {};
     char digits[NUMBER_TEXT_MAX];
     size_t count = 2 + (slots != NULL);
     resp_write_bulk(&args, BYTES("CLUSTER"));

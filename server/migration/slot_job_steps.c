@@ -174,7 +174,7 @@ static bool slot_job_delete_once(const struct slot_set *slots)
 {
     bool any = false;
     for (unsigned number = 0; number < SLOT_COUNT && slot_job_may_act();) {
-        struct slot_set some = { 0 };
+        struct slot_set some = {};
         unsigned count = 0;
         for (; number < SLOT_COUNT && count < DELETED_AT_ONCE; number++) {
             if (slot_set_has(slots, number) && slot_job_has_foreign_keys(number)) {

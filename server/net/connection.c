@@ -65,7 +65,7 @@ static void connection_log_in_by_certificate(struct connection *connection)
     struct session *session = &connection->session;
     bool by_uri = config_number(CONFIG_TLS_AUTH_CLIENTS_USER) == CONFIG_USER_URI;
     enum transport_name kind = by_uri ? TRANSPORT_URI : TRANSPORT_COMMON_NAME;
-    struct buffer name = { 0 }, client = { 0 };
+    struct buffer name = {}, client = {};
     bool ok = false;
     for (int i = 0; !ok && (i == 0 || by_uri); i++) {
         if (!transport_peer_name(&connection->transport, kind, i, &name))

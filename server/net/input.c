@@ -52,7 +52,7 @@ void input_release_buffer(struct connection *connection)
         if (!worker->pool)
             worker->pool = memory_alloc(POOL_MAX * sizeof(*worker->pool));
         worker->pool[worker->pool_count++] = *input;
-        *input = (struct buffer){ 0 };
+        *input = (struct buffer){};
     } else {
         buffer_free(input);
     }
@@ -93,7 +93,7 @@ void input_shrink_waiting(struct connection *connection)
  * one. */
 static char *input_split(struct connection *connection, size_t end)
 {
-    struct buffer *input = &connection->input, rest = { 0 };
+    struct buffer *input = &connection->input, rest = {};
     buffer_append(&rest, input->data + end, input->len - end);
     char *memory = input->data;
     *input = rest;

@@ -2,7 +2,6 @@
 #ifndef SERVER_NET_OUTPUT_H
 #define SERVER_NET_OUTPUT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct connection;

@@ -46,7 +46,7 @@ struct pipeline {
     size_t group_count;      /* requests of this group so far */
 };
 
-static _Thread_local struct pipeline own_pipeline; /* of this worker */
+static thread_local struct pipeline own_pipeline; /* of this worker */
 
 /* ---- Running requests ---- */
 
@@ -135,7 +135,7 @@ static void pipeline_run_suspendable(void *arg)
 {
     struct long_request *start = arg;
     struct request own = *start->request, *request = &own;
-    struct request_memory memory = { 0 };
+    struct request_memory memory = {};
     struct bytes args[PIPELINE_ARGS];
     struct connection *connection = connection_of(request->session);
     struct executor *executor = request->session->executor;
@@ -237,7 +237,7 @@ static void pipeline_make_request(
     request->argv = reader->argv;
     request->argc = (int)reader->argc;
     request->raw =
-        *start == '*' ? (struct bytes){ start, (size_t)(end - start) } : (struct bytes){ 0 };
+        *start == '*' ? (struct bytes){ start, (size_t)(end - start) } : (struct bytes){};
     if (request->raw.len == 0)
         connection->session.inline_size = (size_t)(end - start);
 }

@@ -4,7 +4,6 @@
 #ifndef SERVER_NET_SOCKET_BATCH_H
 #define SERVER_NET_SOCKET_BATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
 #include <sys/types.h>

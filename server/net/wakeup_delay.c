@@ -57,7 +57,7 @@ static struct wakeup_delay_times wakeup_delay_read_times(struct wakeup_delay *de
 static void wakeup_delay_set_policy(int from, int to)
 {
     if (sched_getscheduler(0) == from)
-        sched_setscheduler(0, to, &(struct sched_param){ 0 });
+        sched_setscheduler(0, to, &(struct sched_param){});
 }
 
 static bool wakeup_delay_applies(

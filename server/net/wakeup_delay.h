@@ -7,7 +7,6 @@
 #ifndef SERVER_NET_WAKEUP_DELAY_H
 #define SERVER_NET_WAKEUP_DELAY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

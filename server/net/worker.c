@@ -219,7 +219,7 @@ static void worker_wake_others(void)
 {
     if (atomic_load(&others_awake) == shared.workers - 1 || worker_may_rest(&workers[1]))
         return;
-    /* The second limit is for gcc 14, which warns of an overflow without it. */
+    /* The second limit is for GCC, which warns of an overflow without it. */
     for (unsigned i = 1; i < shared.workers && i < WORKERS_MAX; i++)
         worker_post(&workers[i], worker_do_nothing, NULL);
 }
@@ -242,7 +242,7 @@ static void worker_set_rest(struct worker *worker, bool rests)
 
 static void worker_measure_clients(struct worker *worker)
 {
-    struct client_buffers sum = { 0 };
+    struct client_buffers sum = {};
     for (struct connection *connection = worker->connections; connection;
         connection = connection->next)
         client_memory_measure(&connection->session, &sum);

@@ -66,7 +66,7 @@ void data_set_attach_migrations(const struct data_set_migrations *the_migrations
 
 struct bytes data_set_describe_migrations(void)
 {
-    return migrations ? migrations->describe() : (struct bytes){ 0 };
+    return migrations ? migrations->describe() : (struct bytes){};
 }
 
 struct data_set_figures data_set_last_read(void)
@@ -172,7 +172,7 @@ void data_set_note_synced(const struct node_id *primary)
 {
     pthread_mutex_lock(&mutex);
     if (!node_id_equal(&provisional.primary, primary))
-        provisional.primary = (struct node_id){ 0 };
+        provisional.primary = (struct node_id){};
     pthread_mutex_unlock(&mutex);
 }
 
@@ -184,7 +184,7 @@ void data_set_note_use(bool in_use, int64_t now_ms)
     else if (provisional.used_since_ms == 0)
         provisional.used_since_ms = now_ms;
     else if (now_ms - provisional.used_since_ms >= DATA_SET_PROVISIONAL_MS)
-        provisional.primary = (struct node_id){ 0 };
+        provisional.primary = (struct node_id){};
     pthread_mutex_unlock(&mutex);
 }
 
@@ -234,7 +234,7 @@ int64_t data_set_aof_last_write(void)
 void data_set_set_synced_offset(int64_t offset)
 {
     pthread_mutex_lock(&mutex);
-    former_shard = (struct former_shard){ 0 };
+    former_shard = (struct former_shard){};
     atomic_store(&synced_offset, offset);
     pthread_mutex_unlock(&mutex);
 }
@@ -507,7 +507,7 @@ static int64_t data_set_load_rdb(
         .aux = data_set_note_aux,
         .progress = data_set_note_rdb_progress,
         .function = replace ? data_set_merge_library : function_load_library };
-    struct rdb_load_result result = { 0 };
+    struct rdb_load_result result = {};
     memset(&last_file, 0, sizeof(last_file));
     rdb_reader_init(&reader, &options);
     bool ok = rdb_load(store, &reader, &load, &result, error);
@@ -656,7 +656,7 @@ bool data_set_read_rdb(
     data_set_begin_progress((int64_t)rdb_fd_size(fd));
     bool ok = data_set_load_rdb(fd, true, expired, replace, error) >= 0 ||
               error_prefix(error, "%s", path);
-    struct stat status = { 0 };
+    struct stat status = {};
     fstat(fd, &status);
     close(fd);
     if (ok) {

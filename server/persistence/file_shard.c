@@ -46,7 +46,7 @@ static struct shard_field file_shard_of_data(void)
     field.exists = node_id_is_set(&field.shard);
     field.provisional = data_set_provisional();
     if (data_set_synced_offset() < 0 && file_shard_is_replica())
-        field.shard = (struct node_id){ 0 };
+        field.shard = (struct node_id){};
     return field;
 }
 

@@ -33,7 +33,7 @@ bool origin_read(const char *path, struct origin *origin)
     if (fd < 0)
         return false;
     struct rdb_reader reader;
-    struct rdb_record record = { 0 };
+    struct rdb_record record = {};
     rdb_reader_init(&reader,
         &(struct rdb_reader_options){ .source = rdb_fd_source(&fd),
             .size = rdb_fd_size(fd),

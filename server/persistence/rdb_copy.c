@@ -108,8 +108,8 @@ static void rdb_copy_name(char name[RDB_COPY_NAME_MAX], int64_t unix_ms)
  * caller frees them with globfree. */
 static glob_t rdb_copy_find_all(const char *end)
 {
-    struct buffer pattern = { 0 };
-    glob_t copies = { 0 };
+    struct buffer pattern = {};
+    glob_t copies = {};
     char *prefix = rdb_copy_prefix();
     for (const char *at = prefix; *at; at++)
         buffer_printf(&pattern, "\\%c", *at);

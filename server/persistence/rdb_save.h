@@ -4,7 +4,6 @@
 #define SERVER_PERSISTENCE_RDB_SAVE_H
 
 #include "common/error.h"
-#include <stdbool.h>
 #include <stdint.h>
 
 struct snapshotter;

@@ -80,7 +80,7 @@ static void monitor_send_line(const struct call *call)
     struct channel *channel = channel_find(CHANNEL_MONITOR, no_name, &workers, &subscribers);
     if (!channel)
         return;
-    struct buffer out = { 0 };
+    struct buffer out = {};
     int64_t now = clock_unix_us();
     buffer_printf(&out, "+%" PRId64 ".%06" PRId64 " ", now / 1000000, now % 1000000);
     monitor_append_client(&out, session);
@@ -148,5 +148,5 @@ const struct command monitor_commands[] = {
     { "monitor", monitor_start, 1, CMD_ADMIN | CMD_NOSCRIPT | CMD_LOADING | CMD_STALE,
         .group = "server", .since = "1.0.0",
         .summary = "Shows all commands that the server runs, as they run" },
-    { 0 },
+    {},
 };

@@ -14,7 +14,7 @@ void notify_event(struct executor *executor, unsigned database, struct bytes key
     if (!(classes & (uint32_t)class) ||
         (channel_count(CHANNEL_PLAIN) == 0 && channel_count(CHANNEL_PATTERN) == 0))
         return;
-    struct buffer channel = { 0 };
+    struct buffer channel = {};
     struct bytes name = bytes_of(event);
     if (classes & NOTIFY_KEYSPACE) {
         buffer_printf(&channel, "__keyspace@%u__:", database);

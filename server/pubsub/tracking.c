@@ -140,7 +140,7 @@ static void tracking_free_change(struct push *push)
 
 static struct blob *tracking_create_array(const struct bytes *keys, size_t count)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     resp_write_array(&out, count);
     for (size_t i = 0; i < count; i++)
         resp_write_bulk(&out, keys[i]);

@@ -120,7 +120,7 @@ static struct tracked_key *tracking_table_remove(struct stripe *stripe, struct t
 
 struct tracking_readers tracking_table_take(struct bytes key)
 {
-    struct tracking_readers readers = { 0 };
+    struct tracking_readers readers = {};
     if (atomic_load_explicit(&tracking_table_key_count, memory_order_relaxed) == 0)
         return readers;
     uint64_t hash = XXH3_64bits_withSeed(key.data, key.len, seed);

@@ -246,7 +246,7 @@ struct options {
 
 static bool failover_parse(struct call *call, struct options *options)
 {
-    *options = (struct options){ 0 };
+    *options = (struct options){};
     for (int i = 1; i < call->argc; i++) {
         struct bytes word = call->argv[i];
         if (bytes_is(word, "timeout") && i + 1 < call->argc && !options->has_timeout) {

@@ -356,7 +356,7 @@ static enum full_sync_result full_sync_prepare(
     const struct journal *journal, struct full_sync_guard guard, int *database, struct error *error)
 {
     uint64_t keys = 0;
-    struct origin origin = { 0 };
+    struct origin origin = {};
     /* A replica without keys has nothing to lose, so it doesn't read the file twice. */
     if (!data_set_check_rdb(path, data_set_count_keys() > 0, &keys, error))
         return FULL_SYNC_UNREADABLE;

@@ -19,7 +19,7 @@ enum { WORDS_MAX = 8 };
 /* Sends a command and reads the line of the reply. */
 static bool handshake_ask_bytes(struct talk *talk, const struct bytes *argv, size_t argc)
 {
-    struct buffer request = { 0 };
+    struct buffer request = {};
     resp_write_command(&request, argv, argc);
     bool ok = primary_socket_send(talk->socket, buffer_bytes(&request), talk->error);
     buffer_free(&request);
@@ -212,7 +212,7 @@ bool handshake_request_stream(
 {
     struct stream_position answer;
     enum handshake_result result =
-        handshake_synchronize(socket, &(struct primary_target){ 0 }, position, &answer, error);
+        handshake_synchronize(socket, &(struct primary_target){}, position, &answer, error);
     if (result == HANDSHAKE_FAILED)
         return false;
     return (result == HANDSHAKE_CONTINUE && strcmp(answer.id, position->id) == 0) ||

@@ -519,7 +519,7 @@ static void lost_data_log_refusal(struct lost_data_processes *processes, const c
 static bool lost_data_ask(struct primary_socket *socket, const struct bytes *argv, size_t argc,
     char line[PRIMARY_LINE_MAX], struct error *error)
 {
-    struct buffer request = { 0 };
+    struct buffer request = {};
     resp_write_command(&request, argv, argc);
     bool ok = primary_socket_send(socket, buffer_bytes(&request), error) &&
               primary_socket_read_line(socket, line, error);
@@ -575,7 +575,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
             break;
         }
     }
-    struct buffer info = { 0 };
+    struct buffer info = {};
     bool has_new_aof = false;
     buffer_append(&info, input->data, (size_t)len + 2);
     buffer_consume(input, info.len);

@@ -5,7 +5,6 @@
 
 #include "server/journal/journal.h"
 #include "server/store/store.h"
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Before any thread runs. database: the one that is selected in the replication stream at the

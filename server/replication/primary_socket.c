@@ -61,7 +61,7 @@ static void primary_socket_set_open(int fd, bool tls)
     bool loopback;
     open_fd = fd;
     atomic_store(&killed, false);
-    described = (struct primary_connection){ 0 };
+    described = (struct primary_connection){};
     if (fd >= 0 && getpeername(fd, (struct sockaddr *)&peer, &peer_size) == 0 &&
         getsockname(fd, (struct sockaddr *)&local, &local_size) == 0) {
         described.id = session_new_id();

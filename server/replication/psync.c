@@ -89,7 +89,7 @@ struct snapshot_target *psync_prepare_snapshot(struct replica *replica)
 /* Writes a snapshot without keys. */
 static void psync_write_functions(struct rdb_writer *writer, bool none)
 {
-    struct libraries libraries = { 0 };
+    struct libraries libraries = {};
     if (!none)
         libraries_copy(&libraries);
     struct bytes *codes = memory_alloc((libraries.count + 1) * sizeof(*codes));

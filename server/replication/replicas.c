@@ -365,7 +365,7 @@ size_t replicas_list(struct replica_status *out, size_t max)
 
 struct replicas_count replicas_count(int64_t max_lag_ms)
 {
-    struct replicas_count count = { 0 };
+    struct replicas_count count = {};
     int64_t now = clock_monotonic_ms();
     pthread_mutex_lock(&mutex);
     for (const struct replica *replica = replicas.first; replica; replica = replica->next) {

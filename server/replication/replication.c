@@ -215,7 +215,7 @@ static int replication_restore_position(void)
 static void replication_follow_configured(void)
 {
     char *text = config_text(CONFIG_REPLICAOF);
-    struct words words = { 0 };
+    struct words words = {};
     int64_t port;
     if (words_split(bytes_of(text), &words) && words.count == 2 &&
         number_parse(words.items[1], &port)) {

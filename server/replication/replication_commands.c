@@ -8,13 +8,13 @@
 #include "server/request/command_rows.h"
 
 static const struct command_arg host_port_args[] = { ARG("host", ARG_STRING),
-    ARG("port", ARG_INTEGER), { 0 } };
-static const struct command_arg no_one_args[] = { TOKEN("no", "NO"), TOKEN("one", "ONE"), { 0 } };
+    ARG("port", ARG_INTEGER), {} };
+static const struct command_arg no_one_args[] = { TOKEN("no", "NO"), TOKEN("one", "ONE"), {} };
 static const struct command_arg replicaof_args[] = { { "host-port", ARG_BLOCK, 0, NULL, 0, NULL,
                                                          host_port_args },
-    { "no-one", ARG_BLOCK, 0, NULL, 0, NULL, no_one_args }, { 0 } };
+    { "no-one", ARG_BLOCK, 0, NULL, 0, NULL, no_one_args }, {} };
 static const struct command_arg target_args[] = { ARG("host", ARG_STRING), ARG("port", ARG_INTEGER),
-    OPTION("force", ARG_PURE_TOKEN, "FORCE", NULL), { 0 } };
+    OPTION("force", ARG_PURE_TOKEN, "FORCE", NULL), {} };
 
 enum {
     ROLE_FLAGS =
@@ -89,6 +89,6 @@ const struct command replication_commands[] = {
         .tips = TIPS("request_policy:all_shards", "response_policy:agg_min"),
         .args = ARGS(ARG("numlocal", ARG_INTEGER), ARG("numreplicas", ARG_INTEGER),
             ARG("timeout", ARG_INTEGER)) },
-    { 0 },
+    {},
 };
 /* clang-format on */

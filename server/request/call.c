@@ -198,7 +198,7 @@ static int64_t call_journal_effects(struct executor *executor, size_t len)
         return journal_append_raw(
             executor->journal, database, buffer_bytes(&executor->run.effects));
     int64_t offset;
-    struct buffer effects = { 0 }, file = { 0 };
+    struct buffer effects = {}, file = {};
     call_wrap_effects(executor, len, HIDE_FROM_REPLICAS, &effects);
     /* The journal counts its copies only when they are complete. */
     ptrdiff_t copies = call_exempt_size(effects.capacity) * (hidden ? 2 : 1);

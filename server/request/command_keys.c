@@ -7,14 +7,14 @@
 #include "common/number.h"
 #include <stdlib.h>
 
-const struct key_spec keys_first_ro[] = { ONE_KEY(KEY_RO | KEY_ACCESS), { 0 } };
-const struct key_spec keys_first_rw_update[] = { ONE_KEY(KEY_RW | KEY_UPDATE), { 0 } };
-const struct key_spec keys_first_ow[] = { ONE_KEY(KEY_OW | KEY_UPDATE), { 0 } };
-const struct key_spec keys_first_rm[] = { ONE_KEY(KEY_RM | KEY_DELETE), { 0 } };
-const struct key_spec keys_all_ro[] = { ALL_KEYS(KEY_RO | KEY_ACCESS), { 0 } };
-const struct key_spec keys_all_rm[] = { ALL_KEYS(KEY_RM | KEY_DELETE), { 0 } };
+const struct key_spec keys_first_ro[] = { ONE_KEY(KEY_RO | KEY_ACCESS), {} };
+const struct key_spec keys_first_rw_update[] = { ONE_KEY(KEY_RW | KEY_UPDATE), {} };
+const struct key_spec keys_first_ow[] = { ONE_KEY(KEY_OW | KEY_UPDATE), {} };
+const struct key_spec keys_first_rm[] = { ONE_KEY(KEY_RM | KEY_DELETE), {} };
+const struct key_spec keys_all_ro[] = { ALL_KEYS(KEY_RO | KEY_ACCESS), {} };
+const struct key_spec keys_all_rm[] = { ALL_KEYS(KEY_RM | KEY_DELETE), {} };
 const struct key_spec keys_pairs_ow[] = {
-    { KEY_BEGIN_INDEX, KEY_OW | KEY_UPDATE, 1, NULL, KEY_FIND_RANGE, -1, 2, 0, 0, 0, NULL }, { 0 }
+    { KEY_BEGIN_INDEX, KEY_OW | KEY_UPDATE, 1, NULL, KEY_FIND_RANGE, -1, 2, 0, 0, 0, NULL }, {}
 };
 
 /* ---- Keys after an option ---- */

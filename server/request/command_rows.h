@@ -6,7 +6,7 @@
 #include "server/request/command.h"
 
 /* clang-format off */
-#define KEYS(...) (const struct key_spec[]) { __VA_ARGS__, { 0 } }
+#define KEYS(...) (const struct key_spec[]) { __VA_ARGS__, {} }
 /* Keys from a position up to `last` (relative to it, or negative: from the end). */
 #define KEYS_AT(index, access, last) \
     { KEY_BEGIN_INDEX, access, index, NULL, KEY_FIND_RANGE, last, 1, 0, 0, 0, NULL }
@@ -17,7 +17,7 @@
     { KEY_BEGIN_INDEX, access, index, NULL, KEY_FIND_KEYNUM, 0, 1, 0, 0, 1, notes }
 #define COUNTED_KEYS(index, access) COUNTED_KEYS_NOTED(index, access, NULL)
 
-#define ARGS(...) (const struct command_arg[]) { __VA_ARGS__, { 0 } }
+#define ARGS(...) (const struct command_arg[]) { __VA_ARGS__, {} }
 #define ARG(name, type) { name, type, 0, NULL, 0, NULL, NULL }
 #define KEY_ARG ARG("key", ARG_KEY)
 #define TOKEN(name, token) { name, ARG_PURE_TOKEN, 0, token, 0, NULL, NULL }
@@ -29,9 +29,9 @@
 /* One that may be left out; token and since may be NULL. */
 #define OPTION(name, type, token, since) { name, type, ARG_OPTIONAL, token, 0, since, NULL }
 
-#define SECRETS(...) (const struct secret_args[]) { __VA_ARGS__, { 0 } }
-#define OPTIONS(...) (const struct option_args[]) { __VA_ARGS__, { 0 } }
-#define HISTORY(...) (const struct command_history[]) { __VA_ARGS__, { 0 } }
+#define SECRETS(...) (const struct secret_args[]) { __VA_ARGS__, {} }
+#define OPTIONS(...) (const struct option_args[]) { __VA_ARGS__, {} }
+#define HISTORY(...) (const struct command_history[]) { __VA_ARGS__, {} }
 #define TIPS(...) (const char *const[]) { __VA_ARGS__, NULL }
 
 /* A row without keys; other fields follow the summary. A family names its group once:

@@ -5,7 +5,6 @@
 #define SERVER_REQUEST_CONDITION_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum condition {

@@ -79,7 +79,7 @@ static size_t help_reply_container(
 void call_help(struct call *call)
 {
     const struct command *container = call->entry->parent;
-    struct buffer line = { 0 };
+    struct buffer line = {};
     struct reply_mark mark = reply_deferred(call->reply);
     help_append_upper(&line, container->name);
     buffer_append_text(&line, " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:");

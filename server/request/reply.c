@@ -85,7 +85,7 @@ static bool reply_has_error_code(const char *text)
 
 void reply_error(struct reply *reply, const char *format, ...)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     va_list args;
     va_start(args, format);
     buffer_vprintf(&text, format, args);
@@ -109,7 +109,7 @@ void reply_error(struct reply *reply, const char *format, ...)
 
 void reply_error_line(struct reply *reply, struct bytes line)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     buffer_append(&text, line.data, line.len);
     buffer_terminate(&text);
     reply_note_error(reply, "", text.data);

@@ -59,7 +59,7 @@ static void session_remove_at(struct stripe *stripe, size_t hole)
             hole = at;
         }
     }
-    stripe->places[hole] = (struct place){ 0 };
+    stripe->places[hole] = (struct place){};
     stripe->count--;
 }
 
@@ -103,7 +103,7 @@ struct queued_session {
 };
 
 static atomic_uint session_wakes; /* sessions that were woken, until the end of their next turn */
-static _Thread_local unsigned session_wakes_here; /* those of them that are in this thread's turn */
+static thread_local unsigned session_wakes_here; /* those of them that are in this thread's turn */
 
 bool session_wakes_are_pending(void)
 {

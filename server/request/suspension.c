@@ -120,7 +120,7 @@ static void suspension_suspend(struct executor *executor)
     struct session *session = self->session;
     self->coroutine = coroutine_self();
     self->run = executor->run;
-    executor->run = (struct command_run){ 0 };
+    executor->run = (struct command_run){};
     executor->suspension = NULL;
     unsigned flags = session->flags;
     session->flags |= SESSION_REPLYING;

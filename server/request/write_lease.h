@@ -8,7 +8,6 @@
 #ifndef SERVER_REQUEST_WRITE_LEASE_H
 #define SERVER_REQUEST_WRITE_LEASE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* In the bus thread. end: INT64_MAX if this node needs no lease. While the cluster is down, writes

@@ -162,9 +162,9 @@ static void eval_script_debug(struct call *call)
 /* ---- The table ---- */
 
 static const struct command_arg debug_modes[] = { TOKEN("yes", "YES"), TOKEN("sync", "SYNC"),
-    TOKEN("no", "NO"), { 0 } };
+    TOKEN("no", "NO"), {} };
 static const struct command_arg flush_modes[] = { TOKEN("async", "ASYNC"), TOKEN("sync", "SYNC"),
-    { 0 } };
+    {} };
 
 static const struct command script_subcommands[] = {
     { "debug", eval_script_debug, 3, CMD_NOSCRIPT, .group = "scripting", .since = "3.2.0",
@@ -195,7 +195,7 @@ static const struct command script_subcommands[] = {
         .complexity = "O(N), N bytes of the script",
         .summary = "Returns the text of a script in the script cache",
         .args = ARGS(ARG("sha1", ARG_STRING)) },
-    { 0 }
+    {}
 };
 
 #define EVAL_ARGS(what)                                                                            \
@@ -236,5 +236,5 @@ const struct command script_commands[] = {
     { "script", NULL, -2, .group = "scripting", .since = "2.6.0",
         .complexity = "Depends on subcommand.", .summary = "Manages the script cache",
         .subcommands = script_subcommands },
-    { 0 }
+    {}
 };

@@ -243,7 +243,7 @@ static void function_restore(struct call *call)
     } policies[] = { { "append", LIBRARIES_APPEND }, { "replace", LIBRARIES_REPLACE },
         { "flush", LIBRARIES_FLUSH } };
     enum { COUNT = sizeof(policies) / sizeof(policies[0]) };
-    struct libraries list = { 0 };
+    struct libraries list = {};
     struct error error;
     size_t chosen = 0;
     if (call->argc > 4) {
@@ -406,9 +406,9 @@ static void function_kill(struct call *call)
         2, access, "We cannot tell how the keys will be used so we assume the worst, " text))
 
 static const struct command_arg flush_modes[] = { TOKEN("async", "ASYNC"), TOKEN("sync", "SYNC"),
-    { 0 } };
+    {} };
 static const struct command_arg restore_policies[] = { TOKEN("flush", "FLUSH"),
-    TOKEN("append", "APPEND"), TOKEN("replace", "REPLACE"), { 0 } };
+    TOKEN("append", "APPEND"), TOKEN("replace", "REPLACE"), {} };
 
 #define ROW(name, run, arity, flags, ...)                                                          \
     ROW_OF("scripting", name, run, arity, flags, "7.0.0", __VA_ARGS__)
@@ -445,7 +445,7 @@ static const struct command function_subcommands[] = {
         "Shows the running function and the number of functions",
         .tips = TIPS(
             "nondeterministic_output", "request_policy:all_shards", "response_policy:special")),
-    { 0 }
+    {}
 };
 
 #define FCALL_ARGS                                                                                 \
@@ -468,5 +468,5 @@ const struct command function_commands[] = {
         .args = FCALL_ARGS),
     ROW("function", NULL, -2, 0, "Depends on subcommand.", "Manages function libraries",
         .subcommands = function_subcommands),
-    { 0 }
+    {}
 };

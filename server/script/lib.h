@@ -4,7 +4,6 @@
 #define SERVER_SCRIPT_LIB_H
 
 #include <lua5.1/lua.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 int lib_bit_open(lua_State *L);      /* operations on 32-bit integers */

@@ -6,6 +6,7 @@
 #include "server/script/vm.h"
 #include <ctype.h>
 #include <lua5.1/lauxlib.h>
+#include <stdckdint.h>
 #include <string.h>
 
 /* Whether the pattern has no special characters. */
@@ -225,7 +226,7 @@ static int lib_string_rep(lua_State *L)
     size_t len, all = 0;
     const char *text = luaL_checklstring(L, 1, &len);
     int count = luaL_checkint(L, 2);
-    if (count > 0 && __builtin_mul_overflow(len, (size_t)count, &all))
+    if (count > 0 && ckd_mul(&all, len, (size_t)count))
         return luaL_error(L, "resulting string too large");
     char few[FEW], *out = all > FEW ? lua_newuserdata(L, all) : few;
     if (all > 0)

@@ -7,7 +7,6 @@
 #include <ctype.h>
 #include <limits.h>
 #include <lua5.1/lauxlib.h>
-#include <stdbool.h>
 #include <string.h>
 
 enum { INTEGER_MAX = 32, ALIGN_MAX = 8 };
@@ -128,7 +127,7 @@ static uint64_t lib_struct_to_integer(double number)
 static void lib_struct_put_integer(
     luaL_Buffer *out, const struct format *format, double number, size_t size)
 {
-    char bytes[INTEGER_MAX] = { 0 };
+    char bytes[INTEGER_MAX] = {};
     uint64_t value = lib_struct_to_integer(number);
     for (size_t i = 0; i < size && i < sizeof(value); i++, value >>= 8)
         bytes[i] = (char)value;

@@ -53,7 +53,7 @@ static struct library *libraries_index_find(const struct library_index *index, c
 static const struct library_function *libraries_index_find_function(
     const struct library_index *index, struct bytes name)
 {
-    struct buffer lower = { 0 };
+    struct buffer lower = {};
     const struct library_function *function =
         name_map_find(&index->functions, libraries_lower_name(&lower, name));
     buffer_free(&lower);
@@ -63,7 +63,7 @@ static const struct library_function *libraries_index_find_function(
 /* None of the library's names may be in the index yet. */
 static void libraries_index_add(struct library_index *index, struct library *library)
 {
-    struct buffer lower = { 0 };
+    struct buffer lower = {};
     name_map_add(&index->libraries, bytes_of(library->name), library_hold(library));
     name_map_add(
         &index->addresses, libraries_address_name(&(uintptr_t){ (uintptr_t)library }), library);
@@ -78,7 +78,7 @@ static void libraries_index_add(struct library_index *index, struct library *lib
 
 static void libraries_index_remove(struct library_index *index, struct library *library)
 {
-    struct buffer lower = { 0 };
+    struct buffer lower = {};
     name_map_remove(&index->libraries, bytes_of(library->name));
     name_map_remove(&index->addresses, libraries_address_name(&(uintptr_t){ (uintptr_t)library }));
     for (size_t i = 0; i < library->count; i++)
@@ -123,7 +123,7 @@ void libraries_free(struct libraries *list)
     for (size_t i = 0; i < list->count; i++)
         library_release(list->items[i]);
     free(list->items);
-    *list = (struct libraries){ 0 };
+    *list = (struct libraries){};
 }
 
 void libraries_copy(struct libraries *list)
@@ -168,7 +168,7 @@ static void libraries_end_change(void (*done)(void *arg), void *arg)
 static bool libraries_may_add(struct library *const *libraries, size_t count,
     enum libraries_policy policy, struct error *error)
 {
-    struct library_index added = { 0 };
+    struct library_index added = {};
     bool ok = true;
     for (size_t i = 0; i < count && ok; i++) {
         ok = libraries_index_admits(&added, libraries[i], NULL, error);

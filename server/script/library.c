@@ -179,7 +179,7 @@ int library_register_function(lua_State *L)
     if (argc < 1 || argc > 2)
         return library_raise(L, "wrong number of arguments to server.register_function");
     if (argc == 1) {
-        arguments = (struct function_arguments){ 0 };
+        arguments = (struct function_arguments){};
         library_read_named_arguments(L, &arguments);
     } else if (!lua_isstring(L, 1)) {
         return library_raise(L, "first argument to server.register_function must be a string");

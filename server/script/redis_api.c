@@ -180,7 +180,7 @@ static int redis_api_log(lua_State *L)
     int level = (int)lua_tonumber(L, 1);
     if (level < LOG_DEBUG || level > LOG_WARNING)
         return redis_api_raise(L, "Invalid debug level.");
-    struct buffer line = { 0 };
+    struct buffer line = {};
     for (int i = 2; i <= argc; i++) {
         size_t len;
         const char *text = lua_tolstring(L, i, &len);

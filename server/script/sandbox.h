@@ -6,7 +6,6 @@
 #include <lua5.1/lauxlib.h>
 #include <lua5.1/lua.h>
 #include <lua5.1/lualib.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Opens the allowed parts of Lua's libraries in a new state, and pushes a table of the global

@@ -264,7 +264,7 @@ static bool script_reply_push_field(lua_State *L, const char *name, int type)
 /* Copies a text with its line ends replaced by spaces, because it becomes one line of the reply. */
 static struct buffer script_reply_copy_line(struct bytes text)
 {
-    struct buffer line = { 0 };
+    struct buffer line = {};
     buffer_append(&line, text.data, text.len);
     for (size_t i = 0; i < line.len; i++)
         if (line.data[i] == '\r' || line.data[i] == '\n')

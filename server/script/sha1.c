@@ -18,7 +18,7 @@ void sha1_hex_cached(struct bytes data, char hex[SHA1_HEX + 1])
 {
     enum { TEXT_MAX = 1000, PLACES = 8 };
     /* Indexed by length, because scripts that are used in turn mostly differ in length. */
-    static _Thread_local struct {
+    static thread_local struct {
         size_t len;
         char text[TEXT_MAX], hex[SHA1_HEX + 1];
     } recent[PLACES];

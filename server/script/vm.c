@@ -207,7 +207,7 @@ static const char *vm_error_text(lua_State *L)
 static void vm_append_error(
     lua_State *L, const struct script_run *run, struct reply *reply, bool *counted)
 {
-    struct buffer line = { 0 };
+    struct buffer line = {};
     *counted = false;
     buffer_append_text(&line, vm_error_text(L));
     if (lua_istable(L, -1)) {

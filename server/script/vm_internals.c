@@ -18,9 +18,9 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-_Static_assert(LUA_VERSION_NUM == 501, "the structures are those of Lua 5.1");
+static_assert(LUA_VERSION_NUM == 501, "the structures are those of Lua 5.1");
 #ifndef __clang__ /* which doesn't accept the comparison as a constant */
-_Static_assert(__builtin_strcmp(LUA_RELEASE, "Lua 5.1.5") == 0, "compare the structures again");
+static_assert(__builtin_strcmp(LUA_RELEASE, "Lua 5.1.5") == 0, "compare the structures again");
 #endif
 
 /* Lua's TString. */

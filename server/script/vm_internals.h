@@ -3,7 +3,6 @@
 #define SERVER_SCRIPT_VM_INTERNALS_H
 
 #include <lua5.1/lua.h>
-#include <stdbool.h>
 
 /* Stops the garbage collector. Returns the memory, in bytes, at which it would have run next. */
 size_t vm_internals_stop_collector(lua_State *L);

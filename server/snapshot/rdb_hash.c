@@ -100,7 +100,7 @@ static struct entry *rdb_hash_read_fields(
 {
     uint64_t count;
     int64_t earliest = 0;
-    struct buffer field = { 0 };
+    struct buffer field = {};
     struct hash_limits limits = rdb_hash_limits();
     if (key->type == RDB_TYPE_HASH_EXPIRIES && !rdb_hash_read_int64(reader, &earliest, error))
         return NULL;
@@ -371,4 +371,4 @@ const struct rdb_value_form rdb_hash_forms[] = { { RDB_TYPE_HASH, TYPE_HASH,
     { RDB_TYPE_HASH_LISTPACK, TYPE_HASH, 1u << ENCODING_LISTPACK, rdb_value_write_listpack,
         rdb_hash_read_listpack },
     { RDB_TYPE_HASH_ZIPLIST, TYPE_HASH, 0, NULL, rdb_hash_read_ziplist },
-    { RDB_TYPE_HASH_ZIPMAP, TYPE_HASH, 0, NULL, rdb_hash_read_zipmap }, { 0 } };
+    { RDB_TYPE_HASH_ZIPMAP, TYPE_HASH, 0, NULL, rdb_hash_read_zipmap }, {} };

@@ -100,7 +100,7 @@ static void rdb_insert_prepare_memory(char *const *memory, size_t count)
 /* Makes the entries that the batch has only as text. */
 static void rdb_insert_make_entries(struct rdb_insert_batch *batch)
 {
-    char *memory[BATCH] = { 0 };
+    char *memory[BATCH] = {};
     for (size_t i = 0; i < batch->count; i++) {
         const struct rdb_insert_item *item = &batch->items[i];
         size_t size =

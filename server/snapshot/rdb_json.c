@@ -16,8 +16,8 @@ enum { MODULE_END = 0, MODULE_INTEGER = 2, MODULE_DOUBLE = 4, MODULE_STRING = 5 
 
 static void rdb_json_write(struct rdb_writer *writer, const struct entry *entry)
 {
-    struct buffer text = { 0 };
-    struct temporary memory = { 0 };
+    struct buffer text = {};
+    struct temporary memory = {};
     struct json root = json_from_pointer(entry_value(entry));
     temporary_reserve(&memory, &text, json_size(root) + JSON_WRITE_SLACK);
     json_write_buffer(&text, root);
@@ -152,7 +152,7 @@ static bool rdb_json_convert_node(
 /* JSON_NONE: the error is set. */
 static struct json rdb_json_read_root(struct rdb_reader *reader, int version, struct error *error)
 {
-    struct buffer converted = { 0 };
+    struct buffer converted = {};
     struct bytes text;
     struct json root = JSON_NONE;
     if (version != VERSION_TEXT && version != VERSION_TREE)
@@ -187,5 +187,5 @@ static struct entry *rdb_json_read(
 }
 
 const struct rdb_value_form rdb_json_forms[] = {
-    { RDB_TYPE_MODULE, TYPE_JSON, 1u << ENCODING_RAW, rdb_json_write, rdb_json_read }, { 0 }
+    { RDB_TYPE_MODULE, TYPE_JSON, 1u << ENCODING_RAW, rdb_json_write, rdb_json_read }, {}
 };

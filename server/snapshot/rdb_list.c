@@ -152,5 +152,5 @@ const struct rdb_value_form rdb_list_forms[] = {
     { RDB_TYPE_LIST_QUICKLIST, TYPE_LIST, 0, NULL, rdb_list_read_ziplist_nodes },
     { RDB_TYPE_LIST_ZIPLIST, TYPE_LIST, 0, NULL, rdb_list_read_ziplist },
     { RDB_TYPE_LIST, TYPE_LIST, 0, NULL, rdb_list_read_elements },
-    { 0 },
+    {},
 };

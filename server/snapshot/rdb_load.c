@@ -95,7 +95,7 @@ static bool rdb_load_records(struct store *store, struct rdb_inserter *inserter,
     struct rdb_reader *reader, const struct rdb_load_options *options,
     struct rdb_load_result *result, struct error *error)
 {
-    struct rdb_record record = { 0 };
+    struct rdb_record record = {};
     uint64_t database = 0, reported = 0;
     if (!rdb_read_header(reader, error))
         return false;
@@ -137,7 +137,7 @@ bool rdb_load(struct store *store, struct rdb_reader *reader,
     const struct rdb_load_options *options, struct rdb_load_result *result, struct error *error)
 {
     struct rdb_inserter *inserter = store ? rdb_inserter_create(store, options->replace) : NULL;
-    *result = (struct rdb_load_result){ 0 };
+    *result = (struct rdb_load_result){};
     bool ok = rdb_load_records(store, inserter, reader, options, result, error);
     return (!inserter || rdb_inserter_finish(inserter, error)) && ok;
 }

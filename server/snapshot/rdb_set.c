@@ -149,5 +149,5 @@ const struct rdb_value_form rdb_set_forms[] = {
         rdb_set_write_members, rdb_set_read_members },
     { RDB_TYPE_SET_INTSET, TYPE_SET, 1u << ENCODING_INTSET, rdb_set_write_intset,
         rdb_set_read_intset },
-    { RDB_TYPE_SET_LISTPACK, TYPE_SET, 0, NULL, rdb_set_read_listpack }, { 0 }
+    { RDB_TYPE_SET_LISTPACK, TYPE_SET, 0, NULL, rdb_set_read_listpack }, {}
 };

@@ -341,7 +341,7 @@ static bool rdb_stream_read_name(
 static bool rdb_stream_read_producer(
     struct rdb_reader *reader, struct stream_idmp *idmp, struct error *error)
 {
-    struct buffer name = { 0 }, iid = { 0 };
+    struct buffer name = {}, iid = {};
     struct stream_id id;
     uint64_t count = 0;
     bool ok = rdb_stream_read_name(reader, &name, error) && rdb_read_length(reader, &count, error);
@@ -417,4 +417,4 @@ const struct rdb_value_form rdb_stream_forms[] = { { RDB_TYPE_STREAM_LISTPACKS_2
     { RDB_TYPE_STREAM_LISTPACKS, TYPE_STREAM, 0, NULL, rdb_stream_read },
     { RDB_TYPE_STREAM_LISTPACKS_3, TYPE_STREAM, 0, NULL, rdb_stream_read },
     { RDB_TYPE_STREAM_LISTPACKS_4, TYPE_STREAM, 0, rdb_stream_write_with_idmp, rdb_stream_read },
-    { RDB_TYPE_STREAM_LISTPACKS_5, TYPE_STREAM, 0, NULL, rdb_stream_read }, { 0 } };
+    { RDB_TYPE_STREAM_LISTPACKS_5, TYPE_STREAM, 0, NULL, rdb_stream_read }, {} };

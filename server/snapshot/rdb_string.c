@@ -24,5 +24,5 @@ static struct entry *rdb_string_read(
 const struct rdb_value_form rdb_string_forms[] = {
     { RDB_TYPE_STRING, TYPE_STRING, 1u << ENCODING_RAW | 1u << ENCODING_EMBSTR | 1u << ENCODING_INT,
         rdb_string_write, rdb_string_read },
-    { 0 }
+    {}
 };

@@ -208,5 +208,5 @@ const struct rdb_value_form rdb_zset_forms[] = {
     { RDB_TYPE_ZSET_2, TYPE_ZSET, 1u << ENCODING_SKIPLIST, rdb_zset_write_members,
         rdb_zset_read_binary_members },
     { RDB_TYPE_ZSET_ZIPLIST, TYPE_ZSET, 0, NULL, rdb_zset_read_ziplist },
-    { RDB_TYPE_ZSET, TYPE_ZSET, 0, NULL, rdb_zset_read_text_members }, { 0 }
+    { RDB_TYPE_ZSET, TYPE_ZSET, 0, NULL, rdb_zset_read_text_members }, {}
 };

@@ -55,7 +55,7 @@ bool client_memory_is_shown(const struct executor *executor)
 
 static struct client_buffers client_memory_sum_up(void)
 {
-    struct client_buffers all = { 0 };
+    struct client_buffers all = {};
     for (unsigned i = 0; i < executor_count(); i++) {
         size_t input = atomic_load(&rounds[i].input_max);
         size_t output = atomic_load(&rounds[i].output_max);

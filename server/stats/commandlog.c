@@ -280,11 +280,11 @@ static const struct command slowlog_subcommands[] = {
     ROW("reset", commandlog_reset, 2, ADMIN, "2.2.12", "O(N) where N is the number of entries",
         "Deletes all entries of the slow log",
         .tips = TIPS("request_policy:all_nodes", "response_policy:all_succeeded")),
-    { 0 },
+    {},
 };
 
 static const struct command_arg log_types[] = { TOKEN("slow", "SLOW"),
-    TOKEN("large-request", "LARGE-REQUEST"), TOKEN("large-reply", "LARGE-REPLY"), { 0 } };
+    TOKEN("large-request", "LARGE-REQUEST"), TOKEN("large-reply", "LARGE-REPLY"), {} };
 
 static const struct command commandlog_subcommands[] = {
     ROW("get", commandlog_get, 4, ADMIN, "8.1.0", "O(N) where N is the number of entries returned",
@@ -300,7 +300,7 @@ static const struct command commandlog_subcommands[] = {
         "Deletes all entries of a log",
         .tips = TIPS("request_policy:all_nodes", "response_policy:all_succeeded"),
         .args = ARGS(CHOICE("type", 0, log_types))),
-    { 0 },
+    {},
 };
 
 const struct command commandlog_commands[] = {
@@ -314,5 +314,5 @@ const struct command commandlog_commands[] = {
         .summary = "Reads and clears the slow log",
         .complexity = "Depends on the subcommand.",
         .subcommands = slowlog_subcommands },
-    { 0 },
+    {},
 };

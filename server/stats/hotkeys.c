@@ -12,7 +12,7 @@
 
 /* What one executor has counted. CPU time is in clock ticks. */
 static struct tracker {
-    _Alignas(64) pthread_mutex_t mutex; /* guards the rest; taken after hotkeys_mutex */
+    alignas(64) pthread_mutex_t mutex; /* guards the rest; taken after hotkeys_mutex */
     bool is_on;
     uint64_t random;
     uint64_t sums[HOTKEYS_METRICS][HOTKEYS_SCOPES];
@@ -92,7 +92,7 @@ void hotkeys_note(const struct call *call, uint64_t ticks, size_t reply_bytes)
 
 static struct hotkeys_times hotkeys_read_clocks(void)
 {
-    struct rusage usage = { 0 };
+    struct rusage usage = {};
     getrusage(RUSAGE_SELF, &usage);
     return (struct hotkeys_times){ clock_monotonic_ms(),
         (int64_t)usage.ru_utime.tv_sec * 1000 + usage.ru_utime.tv_usec / 1000,

@@ -264,7 +264,7 @@ struct section_lines {
 /* Returns the first line with the field, and drops all others. */
 static struct bytes info_fields_take_field(struct section_lines *all, struct bytes name)
 {
-    struct bytes first = { 0 };
+    struct bytes first = {};
     const uint8_t *at = all->name_lens, *end = at + all->count;
     for (; (at = memchr(at, (uint8_t)name.len, (size_t)(end - at))); at++) {
         size_t i = (size_t)(at - all->name_lens);

@@ -86,7 +86,7 @@ void slot_stats_note(
         metered->is_cross_slot && (call->in_script || call->entry->command->runs_script);
     ticks = slot_stats_own_ticks(call, ticks);
     if (!call->in_exec)
-        *metered = (struct metered){ 0 };
+        *metered = (struct metered){};
     if (!slot)
         return;
     struct slot_counters *stats = slot_stats_of(call, slot);

@@ -143,7 +143,7 @@ static double stats_find_span(const struct sample **oldest, const struct sample 
 void stats_rates(struct stats_rates *rates)
 {
     const struct sample *oldest, *newest;
-    *rates = (struct stats_rates){ 0 };
+    *rates = (struct stats_rates){};
     pthread_mutex_lock(&mutex);
     double seconds = stats_find_span(&oldest, &newest);
     if (seconds > 0) {

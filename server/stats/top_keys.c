@@ -92,5 +92,5 @@ void top_keys_free_list(struct top_keys_list *list)
     for (size_t i = 0; i < list->count; i++)
         free(list->items[i].name);
     free(list->items);
-    *list = (struct top_keys_list){ 0 };
+    *list = (struct top_keys_list){};
 }

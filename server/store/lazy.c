@@ -91,7 +91,7 @@ void lazy_free_entry(struct entry *entry)
     if (lazy_entry_effort(entry) <= CHEAP)
         entry_free(entry);
     else
-        lazy_queue_job(entry, (struct table){ 0 }, (struct temporary){ 0 });
+        lazy_queue_job(entry, (struct table){}, (struct temporary){});
 }
 
 struct lazy_effort_sum {
@@ -128,7 +128,7 @@ void lazy_free_exempted_table(struct table table, struct temporary memory)
 
 void lazy_free_table(struct table table)
 {
-    lazy_free_exempted_table(table, (struct temporary){ 0 });
+    lazy_free_exempted_table(table, (struct temporary){});
 }
 
 void lazy_add_pending(size_t count)

@@ -111,7 +111,7 @@ struct table slot_export_finish(
     struct table old_values = copy->old_values;
     *memory = copy->memory;
     lazy_free_table(copy->created);
-    *copy = (struct slot_copy){ 0 };
+    *copy = (struct slot_copy){};
     slot->exported = SLOT_EXPORT_FOLLOWING;
     return old_values;
 }

@@ -8,7 +8,6 @@
 #define SERVER_STORE_SLOT_LOCK_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* All zeroes: not locked. */

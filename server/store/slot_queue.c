@@ -218,7 +218,7 @@ bool slot_queue_join_behind(struct slot_waiter *waiter, struct slot_lock *lock)
 bool slot_queue_is_awaited(const struct slot_lock *lock)
 {
     pthread_mutex_lock(&mutex);
-    bool is_awaited = slot_queue_has_earlier(&(struct slot_waiter){ 0 }, lock);
+    bool is_awaited = slot_queue_has_earlier(&(struct slot_waiter){}, lock);
     pthread_mutex_unlock(&mutex);
     return is_awaited;
 }

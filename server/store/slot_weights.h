@@ -7,7 +7,6 @@
 
 #include "common/slot.h"
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -15,7 +15,7 @@
 #include <xxhash.h>
 
 #ifndef SLOTD_CHECKS
-_Static_assert(sizeof(struct slot) == 64, "a slot is one cache line");
+static_assert(sizeof(struct slot) == 64, "a slot is one cache line");
 #endif
 
 enum {
@@ -58,7 +58,7 @@ struct store {
 static unsigned store_thread_tally(void)
 {
     static _Atomic unsigned dealt;
-    static _Thread_local unsigned mine;
+    static thread_local unsigned mine;
     if (__builtin_expect(!mine, 0))
         mine = 1 + atomic_fetch_add(&dealt, 1) % TALLIES;
     return mine - 1;
@@ -668,7 +668,7 @@ struct table store_take_table(struct store *store, struct slot *slot)
     if (snapshot && slot->walked != store_generation(store)) {
         snapshot->preserve_table(snapshot->arg, store->origins[store_slot_database(store, slot)],
             store_slot_number(store, slot), table);
-        return (struct table){ 0 };
+        return (struct table){};
     }
     return table;
 }
@@ -677,7 +677,7 @@ struct table store_take_table(struct store *store, struct slot *slot)
 
 #define SWAP(one, other)                                                                           \
     do {                                                                                           \
-        __typeof__(one) swapped = (one);                                                           \
+        typeof(one) swapped = (one);                                                               \
         (one) = (other);                                                                           \
         (other) = swapped;                                                                         \
     } while (0)

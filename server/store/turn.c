@@ -38,7 +38,7 @@ static int64_t patience_us = PATIENCE_MIN_US;
 /* When the last failed attempt began (monotonic), and for how long its turn has been seen running
  * since; 0 after a success. Guarded by `stopping`. */
 static int64_t failed_us, long_turn_us;
-static _Thread_local struct turn_runner *current; /* whose turn this thread is in */
+static thread_local struct turn_runner *current; /* whose turn this thread is in */
 
 struct turn_runner *turn_runner_create(void)
 {
@@ -201,7 +201,7 @@ void turn_stop_running(void)
  * only reads. */
 void turn_stop_all(void)
 {
-    struct slot_waiter waiter = { 0 };
+    struct slot_waiter waiter = {};
     for (turn_stop_running(); atomic_load(&suspended) > 0; turn_stop_running()) {
         turn_resume_all();
         slot_queue_join(&waiter, &slot_queue_all);

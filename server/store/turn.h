@@ -21,7 +21,6 @@
 
 #include "server/store/slot_queue.h"
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Creates a runner, for the life of the process; at most TURN_RUNNERS_MAX. */

@@ -45,7 +45,7 @@ struct clock_sample {
  * several attempts counts. */
 static struct clock_sample clock_take_sample(void)
 {
-    struct clock_sample best = { 0 };
+    struct clock_sample best = {};
     uint64_t shortest = UINT64_MAX;
     for (int i = 0; i < 8; i++) {
         struct timespec time;

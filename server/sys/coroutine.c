@@ -49,9 +49,9 @@ struct coroutine {
     struct coroutine *next; /* in the list of unused ones */
 };
 
-static _Thread_local struct coroutine *coroutine_current; /* NULL: the thread's own stack */
-static _Thread_local struct coroutine *coroutine_unused;
-static _Thread_local unsigned coroutine_unused_count;
+static thread_local struct coroutine *coroutine_current; /* NULL: the thread's own stack */
+static thread_local struct coroutine *coroutine_unused;
+static thread_local unsigned coroutine_unused_count;
 
 #ifdef __SANITIZE_ADDRESS__
 static atomic_uint coroutine_suspended;

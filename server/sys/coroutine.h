@@ -7,8 +7,6 @@
 #ifndef SERVER_SYS_COROUTINE_H
 #define SERVER_SYS_COROUTINE_H
 
-#include <stdbool.h>
-
 struct coroutine;
 
 /* Makes sure that there is a stack for the next coroutine_run of this thread. False: there is no

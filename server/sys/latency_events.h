@@ -4,7 +4,6 @@
 #define SERVER_SYS_LATENCY_EVENTS_H
 
 #include "common/bytes.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

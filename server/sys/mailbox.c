@@ -2,7 +2,6 @@
 
 #include "common/memory.h"
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>

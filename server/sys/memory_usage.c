@@ -43,7 +43,7 @@ struct memory_thread {
     } before; /* the allocator was asked; under mutex */
 };
 
-static _Thread_local struct memory_thread self;
+static thread_local struct memory_thread self;
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct memory_usage last;      /* under mutex */
@@ -92,7 +92,7 @@ const char *memory_usage_allocator(void)
 #include <jemalloc/jemalloc.h>
 
 #define ALL_ARENAS "stats.arenas.4096"
-_Static_assert(MALLCTL_ARENAS_ALL == 4096, "the index that stands for all arenas");
+static_assert(MALLCTL_ARENAS_ALL == 4096, "the index that stands for all arenas");
 
 static size_t memory_usage_ask(const char *name)
 {

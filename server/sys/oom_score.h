@@ -4,8 +4,6 @@
 #ifndef SERVER_SYS_OOM_SCORE_H
 #define SERVER_SYS_OOM_SCORE_H
 
-#include <stdbool.h>
-
 /* The values of oom-score-adj. */
 enum oom_score_mode { OOM_SCORE_LEAVE, OOM_SCORE_RELATIVE, OOM_SCORE_ABSOLUTE };
 

@@ -3,8 +3,6 @@
 #ifndef SERVER_SYS_PERIODIC_H
 #define SERVER_SYS_PERIODIC_H
 
-#include <stdbool.h>
-
 struct executor;
 
 /* everywhere: the function runs in every worker, with the worker's number and the number of

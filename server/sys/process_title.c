@@ -94,7 +94,7 @@ static void process_title_set(void)
 {
     static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards the memory of the title */
     char *template = config_text(CONFIG_PROC_TITLE_TEMPLATE);
-    struct buffer title = { 0 };
+    struct buffer title = {};
     for (const char *at = template; *at;) {
         size_t len = process_title_add_variable(at, &title);
         if (len == 0)

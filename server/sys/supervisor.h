@@ -3,8 +3,6 @@
 #ifndef SERVER_SYS_SUPERVISOR_H
 #define SERVER_SYS_SUPERVISOR_H
 
-#include <stdbool.h>
-
 /* The values of `supervised`. */
 enum supervisor { SUPERVISOR_NONE, SUPERVISOR_UPSTART, SUPERVISOR_SYSTEMD, SUPERVISOR_AUTO };
 

@@ -1,6 +1,5 @@
 #include "server/sys/syslog.h"
 
-#include <stdbool.h>
 #include <syslog.h>
 
 static bool is_open; /* written before any thread runs */

@@ -104,7 +104,7 @@ void thread_enter(const char *name, enum thread_kind kind)
 void thread_yield_if_due(void)
 {
     enum { EVERY_US = 500, LONG_US = 2000, PAUSE_FACTOR = 8 };
-    static _Thread_local int64_t due_us;
+    static thread_local int64_t due_us;
     int64_t before = clock_monotonic_us();
     if (before < due_us)
         return;

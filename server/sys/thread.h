@@ -5,7 +5,6 @@
 #define SERVER_SYS_THREAD_H
 
 #include <sched.h>
-#include <stdbool.h>
 
 enum thread_kind {
     THREAD_SERVER,      /* server_cpulist: workers, bus, replication, writing the AOF */

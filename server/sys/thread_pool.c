@@ -4,7 +4,6 @@
 #include "server/sys/clock.h"
 #include "server/sys/thread.h"
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>

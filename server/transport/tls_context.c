@@ -272,7 +272,7 @@ static bool tls_context_set_protocols(SSL_CTX *context, struct error *error)
         { "tlsv1.3", TLS1_3_VERSION, SSL_OP_NO_TLSv1_3 } };
     enum { PROTOCOLS = sizeof(protocols) / sizeof(*protocols) };
     char *text = config_text(CONFIG_TLS_PROTOCOLS);
-    struct words words = { 0 };
+    struct words words = {};
     bool ok = words_split(bytes_of(text[0] ? text : "TLSv1.2 TLSv1.3"), &words) && words.count > 0;
     uint64_t off = SSL_OP_NO_SSL_MASK;
     int lowest = TLS1_3_VERSION;
@@ -387,7 +387,7 @@ static bool tls_context_stamp_file(
     void *arg, const char *directive, const char *path, struct error *error)
 {
     uint64_t *stamp = arg;
-    struct stat file = { 0 };
+    struct stat file = {};
     stat(path, &file);
     uint64_t parts[] = { file.st_ino, (uint64_t)file.st_size, (uint64_t)file.st_ctim.tv_sec,
         (uint64_t)file.st_ctim.tv_nsec };
@@ -425,7 +425,7 @@ bool tls_context_load(struct error *error)
 {
     if (!tls_context_is_needed())
         return true;
-    struct contexts next = { 0 };
+    struct contexts next = {};
     uint64_t stamp = tls_context_stamp(); /* first: a file may change meanwhile */
     bool ok = tls_context_build(&next, error);
     struct contexts unused = next;

@@ -38,7 +38,7 @@ static bool tls_failures_may_warn(const char *what, const char *cause)
 
 void tls_failures_report(const char *what, int fd, const char *cause)
 {
-    struct sockaddr_storage address = { 0 };
+    struct sockaddr_storage address = {};
     socklen_t len = sizeof(address);
     char peer[64] = "(address unknown)";
     bool loopback;

@@ -41,7 +41,7 @@ static void tls_peer_add_uris(struct buffer *summary, const X509 *certificate)
 
 static struct tls_peer *tls_peer_summarize(const X509 *certificate)
 {
-    struct buffer names = { 0 };
+    struct buffer names = {};
     struct tm parts;
     ERR_set_mark();
     tls_peer_add_common_names(&names, certificate);

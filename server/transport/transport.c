@@ -188,7 +188,7 @@ ssize_t transport_decrypt(struct transport *transport, struct buffer *in, size_t
     tls->received = (struct bytes){ records, got };
     if (!tls->ended)
         transport_open_records(tls, in);
-    tls->received = (struct bytes){ 0 };
+    tls->received = (struct bytes){};
     transport_flush(transport); /* alerts */
     if (tls->unsent.len > UNSENT_MAX && !tls->failure)
         tls->failure =

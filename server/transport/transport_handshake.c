@@ -45,7 +45,7 @@ static void transport_refuse_certificate(struct tls_stream *tls, X509 *certifica
     default:
         error_set(&error, "is not valid: %s", X509_verify_cert_error_string(problem));
     }
-    struct buffer text = { 0 };
+    struct buffer text = {};
     buffer_printf(&text, "the peer's certificate (%s) %s", subject.text, error.text);
     buffer_terminate(&text);
     if (!tls->failure)
@@ -144,7 +144,7 @@ static bool transport_check_resumed(struct tls_stream *tls)
 {
     if (!SSL_session_reused(tls->ssl) || !tls->peer || tls->peer->expiry > time(NULL))
         return true;
-    struct buffer name = { 0 };
+    struct buffer name = {};
     struct error error;
     tls_peer_name(tls->peer, TRANSPORT_COMMON_NAME, 0, &name);
     for (size_t i = 0; i < name.len; i++)

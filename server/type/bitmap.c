@@ -21,7 +21,7 @@ static inline uint64_t bitmap_load_word(const char *from)
 
 static inline __attribute__((always_inline)) int64_t bitmap_count_words(struct bytes bytes)
 {
-    int64_t sums[4] = { 0 };
+    int64_t sums[4] = {};
     size_t i = 0;
     for (; i + 4 * WORD <= bytes.len; i += 4 * WORD) {
         uint64_t words[4];
@@ -164,7 +164,7 @@ static void bitmap_join_one(const struct bytes *sources, size_t count, char *out
     enum { BLOCK = 4096 };
     memset(out, 0, len);
     for (size_t at = 0; at < len; at += BLOCK) {
-        char seen[BLOCK] = { 0 }, *restrict once = out + at;
+        char seen[BLOCK] = {}, *restrict once = out + at;
         for (size_t source = 0; source < count; source++) {
             size_t left = sources[source].len > at ? sources[source].len - at : 0;
             size_t part = left < BLOCK ? left : BLOCK;
@@ -212,7 +212,7 @@ static inline uint64_t bitmap_mask(unsigned bits)
 
 static window bitmap_read_window(struct bytes bytes, size_t at)
 {
-    unsigned char raw[WINDOW_BYTES] = { 0 };
+    unsigned char raw[WINDOW_BYTES] = {};
     if (at < bytes.len)
         memcpy(raw, bytes.data + at, bytes.len - at < WINDOW_BYTES ? bytes.len - at : WINDOW_BYTES);
     window value = 0;

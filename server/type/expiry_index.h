@@ -9,7 +9,6 @@
 #ifndef SERVER_TYPE_EXPIRY_INDEX_H
 #define SERVER_TYPE_EXPIRY_INDEX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

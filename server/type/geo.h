@@ -7,7 +7,6 @@
 #ifndef SERVER_TYPE_GEO_H
 #define SERVER_TYPE_GEO_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -191,7 +191,7 @@ enum hll_outcome hll_make_dense(struct buffer *hll)
 {
     if (hll_is_dense(buffer_bytes(hll)))
         return HLL_UNCHANGED;
-    unsigned char dense[HLL_DENSE_SIZE] = { 0 };
+    unsigned char dense[HLL_DENSE_SIZE] = {};
     if (!hll_for_each_run(buffer_bytes(hll), hll_fill_dense, dense + HLL_HEADER))
         return HLL_CORRUPT;
     memcpy(dense, hll->data, HLL_HEADER);
@@ -210,7 +210,7 @@ static void hll_merge_neighbours(struct buffer *hll, size_t from)
     for (int looks = 0; looks < LOOKED_AT && at < hll->len; looks++) {
         const unsigned char *end = hll_octets(hll) + hll->len;
         struct hll_run run = hll_run_read(hll_octets(hll) + at, end);
-        struct hll_run next = { 0 };
+        struct hll_run next = {};
         if (run.value > 0 && at + 1 < hll->len)
             next = hll_run_read(hll_octets(hll) + at + 1, end);
         if (next.value == 0 || next.value != run.value ||
@@ -275,7 +275,7 @@ static enum hll_outcome hll_sparse_raise(
     size_t at = from->at, before = from->before;
     unsigned first = from->first;
     struct hll_place previous = FIRST_RUN;
-    struct hll_run run = { 0 };
+    struct hll_run run = {};
     while (at < hll->len) {
         unsigned eight = hll_measure_eight_runs(hll, at);
         if (eight > 0 && index >= first + eight) {
@@ -421,12 +421,12 @@ static void hll_count_run(void *arg, unsigned first, struct hll_run run)
 bool hll_count(struct bytes hll, uint64_t *count)
 {
     if (hll_is_dense(hll)) {
-        uint8_t registers[HLL_REGISTERS] = { 0 };
+        uint8_t registers[HLL_REGISTERS] = {};
         hll_merge(registers, hll);
         *count = hll_count_registers(registers);
         return true;
     }
-    struct hll_histogram histogram = { 0 };
+    struct hll_histogram histogram = {};
     if (!hll_for_each_run(hll, hll_count_run, &histogram))
         return false;
     *count = hll_estimate(&histogram);
@@ -438,7 +438,7 @@ bool hll_count(struct bytes hll, uint64_t *count)
 uint64_t hll_count_registers(const uint8_t registers[HLL_REGISTERS])
 {
     enum { BLOCK = 8 };
-    struct hll_histogram parts[BLOCK] = { 0 };
+    struct hll_histogram parts[BLOCK] = {};
     for (unsigned i = 0; i < HLL_REGISTERS; i += BLOCK)
         for (unsigned k = 0; k < BLOCK; k++)
             parts[k].of[registers[i + k] & REGISTER_MAX]++;
@@ -471,8 +471,8 @@ bool hll_describe(struct bytes hll, struct buffer *out)
 
 static const char *hll_test_registers(void)
 {
-    unsigned char registers[HLL_DENSE_SIZE - HLL_HEADER] = { 0 };
-    uint8_t wanted[HLL_REGISTERS] = { 0 };
+    unsigned char registers[HLL_DENSE_SIZE - HLL_HEADER] = {};
+    uint8_t wanted[HLL_REGISTERS] = {};
     uint64_t random = 88172645463325252u;
     for (int i = 0; i < 4 * HLL_REGISTERS; i++) {
         random ^= random << 13, random ^= random >> 7, random ^= random << 17;
@@ -519,7 +519,7 @@ static const char *hll_test_counts(struct buffer *sparse, struct buffer *dense)
 
 const char *hll_self_test(void)
 {
-    struct buffer sparse = { 0 }, dense = { 0 };
+    struct buffer sparse = {}, dense = {};
     const char *wrong = hll_test_registers();
     if (!wrong)
         wrong = hll_test_counts(&sparse, &dense);

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-_Static_assert(sizeof(void *) == sizeof(struct json), "an entry stores the word as a pointer");
+static_assert(sizeof(void *) == sizeof(struct json), "an entry stores the word as a pointer");
 
 /* ---- Texts ---- */
 

@@ -39,7 +39,7 @@ enum json_tag {
     JSON_TAG_OBJECT,
 };
 
-#define JSON_NONE ((struct json){ 0 }) /* not a value: a missing document, or a removed child */
+#define JSON_NONE ((struct json){}) /* not a value: a missing document, or a removed child */
 #define JSON_NULL ((struct json){ 8 })
 #define JSON_FALSE ((struct json){ 16 })
 #define JSON_TRUE ((struct json){ 24 })

@@ -30,7 +30,7 @@ static struct json_index json_index_of(struct json container)
     size_t cells =
         json_is_packed(container) ? 0 : json_index_cells(json_tag(container), node->capacity);
     if (cells == 0)
-        return (struct json_index){ 0 };
+        return (struct json_index){};
     return (struct json_index){ (uint32_t *)(node->items + 2 * (size_t)node->capacity), cells - 1 };
 }
 

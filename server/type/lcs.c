@@ -5,6 +5,7 @@
 #include "server/type/lcs.h"
 
 #include "common/memory.h"
+#include <stdckdint.h>
 #include <stdlib.h>
 
 struct lcs_table {
@@ -17,8 +18,8 @@ struct lcs_table {
 uint64_t lcs_effort(struct bytes a, struct bytes b)
 {
     uint64_t effort;
-    if (__builtin_mul_overflow((uint64_t)a.len + 1, (uint64_t)b.len + 1, &effort) ||
-        __builtin_mul_overflow(effort, sizeof(uint32_t), &effort))
+    if (ckd_mul(&effort, (uint64_t)a.len + 1, (uint64_t)b.len + 1) ||
+        ckd_mul(&effort, effort, sizeof(uint32_t)))
         return UINT64_MAX;
     return effort;
 }
@@ -60,7 +61,7 @@ static void lcs_add_match(struct lcs *lcs, struct lcs_match match)
 static void lcs_walk_back(const struct lcs_table *table, struct lcs *lcs)
 {
     size_t i = table->a.len, j = table->b.len, left = lcs->len;
-    struct lcs_match match = { 0 };
+    struct lcs_match match = {};
     while (i > 0 && j > 0) {
         if (table->a.data[i - 1] == table->b.data[j - 1]) {
             i--;
@@ -83,7 +84,7 @@ static void lcs_walk_back(const struct lcs_table *table, struct lcs *lcs)
 
 void lcs_find(struct bytes a, struct bytes b, bool only_length, struct lcs *lcs)
 {
-    *lcs = (struct lcs){ 0 };
+    *lcs = (struct lcs){};
     struct lcs_table table = { .a = a, .b = b, .stride = (b.len + 7) / 8 };
     table.row = memory_alloc_zeroed(b.len + 1, sizeof(*table.row));
     table.above = memory_alloc_zeroed(b.len + 1, sizeof(*table.above));
@@ -104,5 +105,5 @@ void lcs_free(struct lcs *lcs)
 {
     free(lcs->text);
     free(lcs->matches);
-    *lcs = (struct lcs){ 0 };
+    *lcs = (struct lcs){};
 }

@@ -25,7 +25,7 @@ enum {
     INT_64 = 0xf4,
 };
 
-_Static_assert(sizeof(((struct listpack_element *)0)->head) == HEAD_MAX, "a head's size");
+static_assert(sizeof(((struct listpack_element *)0)->head) == HEAD_MAX, "a head's size");
 
 /* ---- The length at the end of an element: seven bits per byte, to be read from the last byte on
  * ---- */

@@ -4,7 +4,6 @@
 #define SERVER_TYPE_REFS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 static inline void refs_add(_Atomic uint32_t *refs)

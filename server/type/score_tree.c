@@ -185,7 +185,7 @@ void score_tree_free(struct score_tree *tree)
 {
     if (tree->root)
         score_tree_node_release(tree->root, tree->height);
-    *tree = (struct score_tree){ 0 };
+    *tree = (struct score_tree){};
 }
 
 size_t score_tree_memory(const struct score_tree *tree)

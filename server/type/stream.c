@@ -147,7 +147,7 @@ struct stream *stream_own(struct stream *stream)
                                      : NULL;
     for (size_t i = 0; i < mine->node_count; i++)
         refs_add(&mine->nodes[i]->refs);
-    mine->groups = (struct name_map){ 0 };
+    mine->groups = (struct name_map){};
     struct name_map_cursor groups = name_map_walk(&stream->groups);
     for (const struct stream_group *group; (group = name_map_next(&groups));)
         stream_group_add_clone(mine, group);

@@ -64,7 +64,7 @@ void stream_group_add_clone(struct stream *stream, const struct stream_group *gr
     struct stream_group *clone = memory_copy(group, sizeof(*group));
     clone->name = name_map_add(&stream->groups, group->name, clone);
     idmap_clone(&clone->pending, &group->pending);
-    clone->consumers = (struct name_map){ 0 };
+    clone->consumers = (struct name_map){};
     if (group->number_count > 0)
         clone->by_number =
             memory_copy(group->by_number, group->number_count * sizeof(*group->by_number));

@@ -101,7 +101,7 @@ struct stream_idmp *stream_idmp_create(struct stream_idmp_limits limits)
 struct stream_idmp *stream_idmp_clone(const struct stream_idmp *idmp)
 {
     struct stream_idmp *clone = memory_copy(idmp, sizeof(*idmp));
-    clone->producers = (struct name_map){ 0 };
+    clone->producers = (struct name_map){};
     struct name_map_cursor cursor = name_map_walk(&idmp->producers);
     for (const struct stream_producer *from; (from = name_map_next(&cursor));) {
         struct stream_producer *to = memory_copy(from, sizeof(*from));
@@ -206,7 +206,7 @@ void stream_idmp_count(
  * sums of the hashes are mixed with their XOR. */
 void stream_idmp_hash_fields(const struct bytes *fields, size_t count, char *iid)
 {
-    uint64_t sum[2] = { 0 }, mixed[2] = { 0 };
+    uint64_t sum[2] = {}, mixed[2] = {};
     XXH3_state_t state;
     XXH3_INITSTATE(&state);
     for (const struct bytes *pair = fields; pair < fields + 2 * count; pair += 2) {

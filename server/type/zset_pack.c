@@ -208,7 +208,7 @@ bool zset_pack_is_valid(const struct listpack *pack)
     size_t count = 0;
     double before = -INFINITY, score;
     char scratch[2][NUMBER_TEXT_MAX];
-    struct bytes previous = { 0 };
+    struct bytes previous = {};
     for (const unsigned char *at = listpack_first(pack); at; count++) {
         struct bytes member = listpack_get(at, scratch[count % 2]);
         at = listpack_next(pack, at);

@@ -173,7 +173,7 @@ static void bench_add_request(
 {
     char line[LINE_MAX_BYTES], *rest = line;
     snprintf(line, sizeof(line), "%s ;", request);
-    struct command_words words = { 0 };
+    struct command_words words = {};
     while (rest) {
         const char *word = strsep(&rest, " ");
         if (strcmp(word, ";") != 0) {
@@ -241,7 +241,7 @@ static bool bench_names_key(const char *request, char sign, const char *name)
 /* Replaces all keys, scripts and libraries with those that `count` such requests need. */
 static void bench_prepare(struct server *server, const char *request, int size, int count)
 {
-    struct commands commands = { 0 };
+    struct commands commands = {};
     bench_add_request(&commands, server->node,
         "FLUSHALL SYNC ; FUNCTION FLUSH SYNC ; SCRIPT FLUSH SYNC", size, 0);
     for (size_t i = 0; i < sizeof(fixtures) / sizeof(*fixtures); i++) {
@@ -266,7 +266,7 @@ static double bench_measure(struct server *server, const char *request, int size
     if (request[0] == '@')
         request = strchr(request, ' ') + 1;
     double before = bench_cpu_time(server);
-    struct commands commands = { 0 };
+    struct commands commands = {};
     for (int serial = 0; serial < count; serial++) {
         bench_add_request(&commands, server->node, request, size, serial);
         if (serial % PIPELINE == PIPELINE - 1 || serial == count - 1)
@@ -313,7 +313,7 @@ Test(bench_commands, beside_valkey)
         "Microseconds of CPU time per request, with %d and with %d elements\n\n", size, 10 * size);
     printf("%-50s %8s %8s %5s   %8s %8s %5s\n", "", "slotd", "Valkey", "ratio", "slotd", "Valkey",
         "ratio");
-    struct buffer worse = { 0 };
+    struct buffer worse = {};
     int measured = 0;
     for (char line[LINE_MAX_BYTES - 2]; fgets(line, sizeof(line), file);) {
         line[strcspn(line, "\n")] = '\0';

@@ -181,7 +181,7 @@ static void stand_in_write_info(struct stand_in *all, int self, struct buffer *o
 static void stand_in_answer(
     struct stand_in_client *client, const redisReply *request, struct evbuffer *to)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     const char *first = request->element[0]->str,
                *second = request->elements > 1 ? request->element[1]->str : "";
     if (strcasecmp(first, "PING") == 0) {

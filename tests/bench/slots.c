@@ -50,7 +50,7 @@ static const char *tag_of(unsigned slot)
 
 static void fill(struct node *node, long keys, long members)
 {
-    char value[VALUE_SIZE + 1] = { 0 };
+    char value[VALUE_SIZE + 1] = {};
     memset(value, 'v', VALUE_SIZE);
     for (long i = 0; i < keys + members; i++) {
         if (i < keys)
@@ -259,7 +259,7 @@ static long read_variable(const char *name, long otherwise)
 
 static void compare(const char *const programs[SERVERS], long keys, long members)
 {
-    double values[SERVERS][FIGURES][ROUNDS_MAX] = { 0 }, medians[SERVERS][FIGURES];
+    double values[SERVERS][FIGURES][ROUNDS_MAX] = {}, medians[SERVERS][FIGURES];
     long rounds = read_variable("BENCH_ROUNDS", 3);
     cr_assert(rounds > 0 && rounds <= ROUNDS_MAX && keys >= SLOTS);
     for (int round = 0; round < rounds; round++) {

@@ -200,7 +200,7 @@ static const struct row {
 
 static void print_row(const struct row *row, struct server *servers, int count, int rounds)
 {
-    double values[SERVERS_MAX][ROUNDS_MAX] = { 0 }, medians[SERVERS_MAX], best = 1e18;
+    double values[SERVERS_MAX][ROUNDS_MAX] = {}, medians[SERVERS_MAX], best = 1e18;
     for (int round = 0; round < rounds; round++)
         for (int turn = 0; turn < row->turns * count; turn++) {
             int i = (round + turn) % count;

@@ -19,7 +19,7 @@ static struct sockaddr_in loopback(int port)
 static const char retyped[] = "\0\7retyped";
 enum { UNKNOWN_TYPE = 99 };
 
-static _Noreturn void forward(int client, int port)
+[[noreturn]] static void forward(int client, int port)
 {
     struct sockaddr_in to = loopback(port);
     struct pollfd ends[] = { { client, POLLIN }, { socket(AF_INET, SOCK_STREAM, 0), POLLIN } };

@@ -475,7 +475,7 @@ Test(console_findings_load, finds_bad_hosts, LONG_TEST)
     for (int n = 0; n < 2; n++)
         cr_expect(slotctl_found("swapped", "warning", primaries[n], "of which 39 MB are resident"),
             "%s", slotctl_output);
-    bad_host_change((struct bad_host){ 0 });
+    bad_host_change((struct bad_host){});
     cr_expect_eq(slotctl("-p %d fix old-save --yes", port), 0, "%s", slotctl_output);
     expect_clean(port);
 
@@ -485,7 +485,7 @@ Test(console_findings_load, finds_bad_hosts, LONG_TEST)
     bad_host_change((struct bad_host){ .fsync_ms = 4000 });
     struct writer *writer = writer_start(cluster, &(struct writer_options){ .pause_us = 20000 });
     expect_found_at(port, "slow-disk", "warning", primaries, "has a slow disk");
-    bad_host_change((struct bad_host){ 0 });
+    bad_host_change((struct bad_host){});
     writer_stop(writer);
     writer_free(writer);
     expect_clean(port);

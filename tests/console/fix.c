@@ -309,7 +309,7 @@ static void cut_off(struct node *node, int node_timeout_ms)
 
 static void join_again(struct cluster *cluster)
 {
-    bad_host_change((struct bad_host){ 0 });
+    bad_host_change((struct bad_host){});
     cluster_wait_ok(cluster, 60000);
 }
 

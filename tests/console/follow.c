@@ -85,7 +85,7 @@ static int64_t expect_copied(struct node *source)
 
 static void write_randomly(struct raw *raw, struct random_commands *generator, int count)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     for (int i = 0; i < count || generator->in_multi; i++) {
         out.len = 0;
         random_commands_append(generator, &out);

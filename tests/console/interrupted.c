@@ -577,7 +577,7 @@ Test(console_interrupted, files_get_their_number_only_when_they_are_complete)
 {
     struct cluster *cluster = cluster_start(2, 0, "");
     const char *folder = scratch_printf("%s/slotctl/operations", getenv("XDG_STATE_HOME"));
-    _Alignas(struct inotify_event) char events[4096];
+    alignas(struct inotify_event) char events[4096];
     int watcher = inotify_init1(IN_NONBLOCK | IN_CLOEXEC), port = node_port(cluster->nodes[1]);
     uint32_t seen = 0;
     cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, NULL, "mkdir -p %s", folder), 0);

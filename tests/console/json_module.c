@@ -243,12 +243,12 @@ static const char search_data[] = "\xf7\x81\xb1\xc7\x6d\xca\x97\xb4\xd0\1\2\1\0"
 /* The file has the usual documents as text, and `extra` as the key "extra". */
 static void write_module_file(const char *path, int version, struct bytes extra)
 {
-    struct buffer file = { 0 };
+    struct buffer file = {};
     buffer_append(&file, "REDIS0009", 9);
     buffer_append(&file, search_data, sizeof(search_data)); /* with its NUL, the end mark */
     buffer_append(&file, "\xfe\0", 2);
     for (int i = 0; i < DOCUMENTS; i++) {
-        struct buffer items = { 0 };
+        struct buffer items = {};
         for (int byte = -1; i == 0 && byte < 8; byte++)
             buffer_append_char(&file, (char)(byte < 0 ? 0xfc : EXPIRY >> 8 * byte));
         buffer_append_char(&file, 7);
@@ -300,7 +300,7 @@ Test(json_module, files_of_both_formats_are_loaded_restored_and_imported)
 
 static void expect_restore(struct node *node, const char *expected, int version, struct bytes items)
 {
-    struct buffer payload = { 0 };
+    struct buffer payload = {};
     buffer_append_char(&payload, 7);
     append_value(&payload, version, items);
     buffer_append(&payload, "\x09\0", 2);
@@ -321,7 +321,7 @@ Test(json_module, payloads_of_each_version_are_restored_or_refused_with_a_reason
     expect_restore(node, any, 0, BYTES("\2\4\4\0\0\0\0\0\0\xf0\x7f")); /* infinity */
     expect_restore(node, any, 0, BYTES("\2\x10\5\1x"));                /* not a boolean */
     expect_restore(node, any, 0, BYTES("\2\x20\2\1\2\1"));             /* not a member */
-    struct buffer deep = { 0 };
+    struct buffer deep = {};
     for (int i = 0; i < 100000; i++)
         buffer_append(&deep, "\2\x40\x40\2\1", 5);
     expect_restore(node, scratch_printf("%sexpected at most 128 levels of nesting", invalid), 0,

@@ -211,7 +211,7 @@ static bool edit(struct bytes text)
 /* What the user enters to get these bytes. Editors add a line feed. */
 static struct bytes entered(struct bytes text)
 {
-    struct buffer quoted = { 0 };
+    struct buffer quoted = {};
     if (route == QUOTED) {
         buffer_append_char(&quoted, '"');
         for (size_t i = 0; i < text.len; i++)
@@ -281,7 +281,7 @@ static void add_element(struct value *value, const struct kind *kind, int number
 {
     bool stream = strcmp(kind->type, "stream") == 0, zset = strcmp(kind->type, "zset") == 0;
     struct item item = { .text = zset ? BYTES("7") : random_bytes(false) };
-    struct buffer line = { 0 };
+    struct buffer line = {};
     do
         item.name = random_bytes(false);
     while (kind->named && has_item(value, item.name));

@@ -289,7 +289,7 @@ static void write_unsound_file(const char *path)
         { 11, "set", BYTES("\2\0\0\0\4\0\0\0\3\0\1\0\2\0\1\0") },
     };
     static const char fields[] = "\4\6fields\2\1a\0011\1a\0012"; /* field by field */
-    struct buffer file = { 0 };
+    struct buffer file = {};
     buffer_append_text(&file, "REDIS0010");
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         buffer_append(&file, &rows[i].type, 1);

@@ -440,7 +440,7 @@ static void run_round(const struct fault_row *fault, struct cluster *cluster, en
 static struct pushers_result run_cell(
     enum fault fault, enum setting setting, const char *server, int rounds)
 {
-    struct pushers_result sum = { 0 };
+    struct pushers_result sum = {};
     const char *config_0 = "";
     static const char *disk;
     if (fault == DISK) {

@@ -186,7 +186,7 @@ Test(hostile, client_that_never_reads_is_closed)
     node_expect(node, "OK", "SET big %s", scratch_printf("%100000s", "x"));
     long before = node_rss(node);
     struct raw *raw = raw_open_buffered(node_port(node), 4096);
-    struct buffer gets = { 0 };
+    struct buffer gets = {};
     for (int i = 0; i < 1000; i++)
         buffer_append_text(&gets, "*2\r\n$3\r\nGET\r\n$3\r\nbig\r\n");
     send_repeatedly(raw, gets.data, gets.len, 20 * gets.len);
@@ -203,7 +203,7 @@ Test(hostile, stranger_that_never_reads_is_closed)
 {
     struct node *node = node_start("requirepass secret\n");
     long before = node_rss(node);
-    struct buffer gets = { 0 };
+    struct buffer gets = {};
     for (int i = 0; i < 1000; i++)
         buffer_append_text(&gets, "GET a\r\n"); /* a part of such a line does no harm */
     struct raw *raw = raw_open_buffered(node_port(node), 4096);
@@ -223,7 +223,7 @@ Test(hostile, stranger_fills_only_a_small_query_buffer)
     node_expect(node, "OK", "AUTH secret");
     node_expect(node, "OK", "CLIENT PAUSE 60000 ALL");
     long before = node_rss(node);
-    struct buffer logins = { 0 };
+    struct buffer logins = {};
     for (int i = 0; i < 10000; i++)
         buffer_append_text(&logins, "HELLO 3 AUTH default wrong\r\n");
     struct raw *raw = raw_open(node_port(node));
@@ -340,7 +340,7 @@ Test(hostile, soft_output_limit_closes_after_its_time)
     struct node *node = node_start_owner("client-output-buffer-limit normal 0 1mb 1\n");
     node_expect(node, "OK", "SET big %s", scratch_printf("%100000s", "x"));
     struct raw *raw = raw_open_buffered(node_port(node), 4096);
-    struct buffer gets = { 0 };
+    struct buffer gets = {};
     for (int i = 0; i < 200; i++)
         buffer_append_text(&gets, "*2\r\n$3\r\nGET\r\n$3\r\nbig\r\n");
     raw_send(raw, gets.data, gets.len);
@@ -458,7 +458,7 @@ Test(hostile, strings_that_cannot_be_allocated_are_refused)
 Test(hostile, pipeline_of_100000_commands_is_answered)
 {
     struct node *node = node_start_owner("");
-    struct buffer all = { 0 };
+    struct buffer all = {};
     for (int i = 0; i < 100000; i++)
         buffer_printf(&all, "SET key:%d %d\r\n", i, i);
     struct raw *raw = raw_open(node_port(node));

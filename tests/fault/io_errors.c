@@ -17,7 +17,7 @@ static struct node *start_node(const char *config)
 {
     if (!server_is_slotd())
         cr_skip_test("the server under test is not slotd");
-    bad_host_begin((struct bad_host){ 0 });
+    bad_host_begin((struct bad_host){});
     struct node *node = node_start("%s", config);
     bad_host_end();
     node_expect(node, "OK", "SET old value");
@@ -76,7 +76,7 @@ Test(io_errors, do_not_leave_the_aof_off_after_a_full_sync)
     wait_until(LIMIT_MS, node_info_is(node, "aof_last_write_status", "err"));
     node_expect(node, "OK", "REPLICAOF NO ONE");
     cr_expect_not_null(strstr(node_text(node, "SHUTDOWN NOW"), "Errors trying to SHUTDOWN"));
-    bad_host_change((struct bad_host){ 0 });
+    bad_host_change((struct bad_host){});
     wait_until(LIMIT_MS, node_info_is(node, "aof_last_write_status", "ok"));
     node_wait_aof_rewrite(node);
     node_kill(node);
@@ -117,7 +117,7 @@ Test(io_errors, in_a_snapshot_do_not_let_an_empty_primary_replace_the_files, CAS
     node_expect(primary, "*", "CLIENT KILL TYPE replica");
     wait_until(LIMIT_MS, node_log_has(node, "has no data now"));
     node_kill(primary);
-    bad_host_change((struct bad_host){ 0 });
+    bad_host_change((struct bad_host){});
     node_restart(primary);
     wait_until(LIMIT_MS, node_log_has(node, "Restart this replica"));
     node_kill(node);
@@ -133,7 +133,7 @@ Test(io_errors, in_storing_a_snapshot_count_as_refused_writes, CASE_TEST)
     bad_host_change((struct bad_host){ .failing = "open temp-full-sync-*" });
     replicate(node);
     wait_until(LIMIT_MS, node_info_is(node, "master_writes_refused", "1"));
-    bad_host_change((struct bad_host){ 0 });
+    bad_host_change((struct bad_host){});
     wait_until(LIMIT_MS, node_info_is(node, "master_link_status", "up"));
     cr_expect_null(strstr(node_text(node, "INFO replication"), "master_writes_refused"));
 }

@@ -39,7 +39,7 @@ static void expect_no_write_after_pause(unsigned redis, int step_s)
 {
     enum { CLIENTS = 16, WRITES = 100 };
     if (step_s != 0)
-        bad_host_begin((struct bad_host){ 0 });
+        bad_host_begin((struct bad_host){});
     struct cluster *cluster = cluster_start_mixed(
         redis, 3, 1, "cluster-node-timeout 1000\nio-threads 4\nenable-debug-command yes\n");
     bad_host_end();

@@ -222,7 +222,7 @@ Test(persistence, aof_can_be_written_while_it_is_off)
 static void expect_aof_files(struct node *node, const char *names)
 {
     const char *prefix = node_path(node, "appendonlydir/appendonly.aof."), *found = "";
-    glob_t files = { 0 };
+    glob_t files = {};
     glob(scratch_printf("%s*", prefix), 0, NULL, &files);
     for (size_t i = 0; i < files.gl_pathc; i++)
         found = scratch_printf("%s%s%s", found, i ? " " : "", files.gl_pathv[i] + strlen(prefix));

@@ -67,7 +67,7 @@ static void expect_one_primary(const char *old_program, const char *others, bool
 {
     hosts_create();
     struct cluster *cluster = hosts_start_cluster(others, old_program, TIMEOUT_MS, "", "");
-    struct prober old = { 0 }, new = { 0 };
+    struct prober old = {}, new = {};
     cr_assert_lt(slot_of_key(BYTES("b1")), SLOT_COUNT / 3);
     prober_start(&old, cluster->nodes[0], 0);
     prober_start(&new, cluster->nodes[3], 1);

@@ -49,7 +49,7 @@ Test(sessions, queued_commands_count_as_query_buffer)
     /* Small commands take more memory than their bytes. */
     raw = open_named(node, "patient");
     raw_expect(raw, "+OK\r\n", "MULTI");
-    struct buffer pings = { 0 };
+    struct buffer pings = {};
     for (int i = 0; i < 1000; i++)
         buffer_append_text(&pings, "*1\r\n$4\r\nPING\r\n");
     for (queued = 0; queued < 60 && raw_send(raw, pings.data, pings.len); queued++) {
@@ -93,7 +93,7 @@ Test(sessions, replies_are_freed_when_they_are_sent)
     value[VALUE] = '\0';
     node_expect(node, "OK", "SET k %s", value);
     struct raw *raw = open_named(node, "slow");
-    struct buffer gets = { 0 };
+    struct buffer gets = {};
     for (int i = 0; i < BATCH; i++)
         buffer_append_text(&gets, "*2\r\n$3\r\nGET\r\n$1\r\nk\r\n");
     for (int i = 0; i < AHEAD; i++)
@@ -119,7 +119,7 @@ Test(sessions, long_argument_may_follow_auth_at_once)
 {
     struct node *node = node_start("requirepass secret\n");
     struct raw *raw = raw_open(node_port(node));
-    struct buffer text = { 0 };
+    struct buffer text = {};
     buffer_append_text(
         &text, "*2\r\n$4\r\nAUTH\r\n$6\r\nsecret\r\n*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$30000\r\n");
     for (int i = 0; i < 30000; i++)

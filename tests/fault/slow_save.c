@@ -12,7 +12,7 @@ TestSuite(slow_save, .init = nodes_begin, .fini = nodes_end, .timeout = 90);
 static struct node *start_saving(void)
 {
     struct stat status;
-    bad_host_begin((struct bad_host){ 0 });
+    bad_host_begin((struct bad_host){});
     struct node *node = node_start("save 3600 1000\n");
     bad_host_end();
     node_expect(node, "OK", "SET a b");

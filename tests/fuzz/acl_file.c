@@ -24,8 +24,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!ready)
         command_table_init(command_families);
     ready = true;
-    struct acl_loaded first = { 0 }, second = { 0 };
-    struct buffer errors = { 0 }, described = { 0 }, again = { 0 };
+    struct acl_loaded first = {}, second = {};
+    struct buffer errors = {}, described = {}, again = {};
     struct bytes text = { (const char *)data, size };
     if (acl_file_parse(text, "fuzz", &first, &errors)) {
         describe(&first, &described);

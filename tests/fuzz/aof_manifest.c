@@ -8,7 +8,7 @@ static void write_and_read(const struct aof_manifest *manifest)
 {
     struct aof_manifest again;
     struct error error;
-    struct buffer once = { 0 }, twice = { 0 };
+    struct buffer once = {}, twice = {};
     aof_manifest_write(manifest, &once);
     fuzz_require(aof_manifest_parse(buffer_bytes(&once), &again, &error));
     aof_manifest_write(&again, &twice);

@@ -65,7 +65,7 @@ static void drain(struct cluster *cluster)
     struct cluster_effect effect;
     while (cluster_next_effect(cluster, &effect)) {
         struct message sent;
-        struct buffer content = { 0 };
+        struct buffer content = {};
         if (effect.kind == CLUSTER_EFFECT_SEND)
             fuzz_require(decode(effect.bytes, &content, &sent, NULL));
         buffer_free(&content);
@@ -74,7 +74,7 @@ static void drain(struct cluster *cluster)
 
 static void require_good_conf(const struct cluster *cluster)
 {
-    struct buffer conf = { 0 };
+    struct buffer conf = {};
     struct topology topology;
     saved_state_write(cluster, &conf);
     fuzz_require(topology_parse(buffer_bytes(&conf), &topology, NULL));
@@ -97,7 +97,7 @@ static const char members[] =
 
 static void replace(struct buffer *text, const char *word, const char *with)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     const char *found = memmem(text->data, text->len, word, strlen(word));
     fuzz_require(found != NULL);
     buffer_append(&out, text->data, (size_t)(found - text->data));
@@ -116,7 +116,7 @@ static struct cluster *create(bool as_replica, uint64_t *random)
         .listen = { .port = 21502, .bus_port = 31502 } };
     struct cluster_host host = { random, make_random, get_replication, count_keys, count_all_keys,
         can_save, has_unsaved_conf, has_replica };
-    struct buffer text = { 0 };
+    struct buffer text = {};
     struct topology saved;
     buffer_append_text(&text, members);
     replace(&text, "ROLE", as_replica ? "slave" : "master");
@@ -164,7 +164,7 @@ static void write_and_read(const struct message *message)
     struct message_gossip *gossip = calloc(message->gossip_count + 1u, sizeof(*gossip));
     struct message copy = *message, again;
     struct message_forgotten forgotten;
-    struct buffer bytes = { 0 };
+    struct buffer bytes = {};
     size_t cursor = 0;
     fuzz_require(gossip != NULL);
     for (unsigned i = 0; i < message->gossip_count; i++)
@@ -198,7 +198,7 @@ static void swap_ports_twice(const uint8_t *data, size_t size)
 
 static void wrap_and_unwrap(struct bytes original)
 {
-    struct buffer wrapped = { 0 }, content = { 0 };
+    struct buffer wrapped = {}, content = {};
     buffer_append(&wrapped, original.data, original.len);
     envelope_wrap(&wrapped);
     struct bytes bytes = buffer_bytes(&wrapped);
@@ -211,7 +211,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct message message;
     struct error error = { "" };
-    struct buffer content = { 0 };
+    struct buffer content = {};
     size_t len;
     message_frame(data, size, &len);
     if (!decode((struct bytes){ (const char *)data, size }, &content, &message, &error))

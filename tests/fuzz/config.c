@@ -37,7 +37,7 @@ static bool has_include(const uint8_t *data, size_t size)
 
 static void check(const char *path)
 {
-    struct buffer first = { 0 }, second = { 0 };
+    struct buffer first = {}, second = {};
     struct error error;
     if (load(path, &first)) {
         fuzz_require(config_rewrite(false, &error) && load(path, &second));

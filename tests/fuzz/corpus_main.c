@@ -8,7 +8,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,7 +36,7 @@ static bool run_file(const char *path)
         fprintf(stderr, "%s: %s\n", path, strerror(errno));
         return false;
     }
-    struct input input = { 0 };
+    struct input input = {};
     size_t got;
     char piece[4096];
     while ((got = fread(piece, 1, sizeof(piece), file)) > 0) {

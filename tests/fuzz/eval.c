@@ -150,7 +150,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const char expected[] =
         "*8\r\n$2\r\nxx\r\n:2\r\n$3\r\nnil\r\n$3\r\nnil\r\n$8\r\nfunction\r\n"
         ":0\r\n:1\r\n:2\r\n";
-    struct buffer text = { 0 }, reply = { 0 };
+    struct buffer text = {}, reply = {};
     if (size > 0 && data[0] < ' ' && data[0] != '\n')
         write_script(&text, (struct numbers){ data + 1, data + size });
     else

@@ -18,7 +18,7 @@ static void add_some(struct buffer *hll, const uint8_t *data, size_t size, size_
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static uint8_t registers[HLL_REGISTERS];
-    struct buffer hll = { 0 }, dense = { 0 }, text = { 0 };
+    struct buffer hll = {}, dense = {}, text = {};
     /* The first byte sets hll-sparse-max-bytes; the others are the string. */
     size_t sparse_max = size > 0 ? data[0] * 16u : 0;
     buffer_append(&hll, data + (size > 0), size > 0 ? size - 1 : 0);

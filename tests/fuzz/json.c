@@ -32,10 +32,10 @@ static void check_memory(struct json value)
 /* The formatted text doesn't depend on the stored sizes of containers; the compact one does. */
 static void check_document(struct json root)
 {
-    struct buffer compact = { 0 }, formatted = { 0 };
+    struct buffer compact = {}, formatted = {};
     struct error error;
     json_write_buffer(&compact, root);
-    fuzz_require(json_write_formatted(&formatted, root, &(struct json_format){ 0 }));
+    fuzz_require(json_write_formatted(&formatted, root, &(struct json_format){}));
     fuzz_require(bytes_equal(buffer_bytes(&compact), buffer_bytes(&formatted)));
     struct json again = json_parse(buffer_bytes(&compact), NULL, &error);
     fuzz_require(json_is_equal(root, again, true) && json_size(again) == compact.len);
@@ -72,7 +72,7 @@ static void check_edit(struct json_edit edit, const struct json_path *path, stru
 {
     struct error error;
     struct json_search search;
-    struct buffer before = { 0 }, after = { 0 };
+    struct buffer before = {}, after = {};
     struct json shared = json_size(*root) % 2 ? json_hold(*root) : JSON_NONE;
     json_write_buffer(&before, *root);
     json_search_init(&search, STEPS, &error);

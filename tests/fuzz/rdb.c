@@ -62,7 +62,7 @@ static bool read_all(
 /* Reads what was written, writes it again and reads it: the records must be the same. */
 static void read_again(struct rdb_writer *writer)
 {
-    struct buffer first = { 0 }, second = { 0 };
+    struct buffer first = {}, second = {};
     struct rdb_writer again, scratch;
     struct rdb_reader reader;
     struct error error;
@@ -74,7 +74,7 @@ static void read_again(struct rdb_writer *writer)
         options.memory = buffer_bytes(round ? &again.pending : &writer->pending);
         rdb_reader_init(&reader, &options);
         if (!round)
-            rdb_write_preamble(&again, &(struct rdb_preamble){ 0 });
+            rdb_write_preamble(&again, &(struct rdb_preamble){});
         bool ok = read_all(&reader, round ? &second : &first, round ? &scratch : &again, &error);
         rdb_reader_free(&reader);
         if (!ok)
@@ -92,7 +92,7 @@ static void read_again(struct rdb_writer *writer)
 
 static void as_file(struct bytes file, size_t piece, bool verify)
 {
-    struct buffer whole = { 0 }, cut = { 0 };
+    struct buffer whole = {}, cut = {};
     struct error error[2] = { { "" }, { "" } };
     struct rdb_writer writer, scratch;
     struct chunked_source chunks = { file, piece };
@@ -100,7 +100,7 @@ static void as_file(struct bytes file, size_t piece, bool verify)
     struct rdb_reader reader;
     rdb_writer_init(&writer, &(struct rdb_writer_options){ .compress = true, .checksum = true });
     rdb_writer_init(&scratch, &(struct rdb_writer_options){ .compress = true });
-    rdb_write_preamble(&writer, &(struct rdb_preamble){ 0 });
+    rdb_write_preamble(&writer, &(struct rdb_preamble){});
     rdb_reader_init(&reader, &options);
     bool ok = read_all(&reader, &whole, &writer, &error[0]);
     rdb_reader_free(&reader);
@@ -123,7 +123,7 @@ static void as_file(struct bytes file, size_t piece, bool verify)
 
 static void as_payload(struct bytes body)
 {
-    struct buffer payload = { 0 };
+    struct buffer payload = {};
     struct rdb_reader reader;
     struct bytes value;
     struct error error;

@@ -8,8 +8,8 @@ enum { PAYLOAD_MAX = 1000 };
 
 static void skip_keys(struct rdb_reader *reader, struct buffer *out, struct error *error)
 {
-    struct rdb_record record = { 0 };
-    struct buffer payload = { 0 };
+    struct rdb_record record = {};
+    struct buffer payload = {};
     uint64_t len;
     bool ok = rdb_read_header(reader, error);
     while (ok && (ok = rdb_read_record(reader, &record, error)) && record.kind != RDB_RECORD_END) {
@@ -37,8 +37,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct rdb_reader_options options = {
         .memory = file, .any_version = true, .verify = (data[0] & 128) != 0
     };
-    struct buffer out[2] = { 0 };
-    struct error errors[2] = { 0 };
+    struct buffer out[2] = {};
+    struct error errors[2] = {};
     for (int i = 0; i < 2; i++) {
         struct rdb_reader reader;
         rdb_reader_init(&reader, &options);

@@ -18,7 +18,7 @@ static void note(struct buffer *out, const struct resp_reader *reader, enum resp
 
 static struct buffer read_all(struct resp_reader reader, struct bytes text, size_t piece)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     resp_chunks_read(&reader, text, piece, note, &out);
     resp_reader_free(&reader);
     return out;

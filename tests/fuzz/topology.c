@@ -5,7 +5,7 @@
 
 static struct buffer write_nodes(const struct topology *topology)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     for (size_t i = 0; i < topology->count; i++)
         topology_write_node(&out, &topology->nodes[i], true);
     return out;

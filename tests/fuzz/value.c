@@ -25,7 +25,7 @@ static void skip_value(const struct rdb_key *key, struct bytes value, uint64_t e
 {
     struct rdb_reader reader;
     struct error error;
-    struct buffer payload = { 0 };
+    struct buffer payload = {};
     uint64_t len;
     rdb_reader_init(&reader, &(struct rdb_reader_options){ .memory = value });
     fuzz_require(rdb_skip_to_payload(&reader, key, &payload, SIZE_MAX, &len, &error));

@@ -7,7 +7,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct words first, second;
     if (!words_split((struct bytes){ (const char *)data, size }, &first))
         return 0;
-    struct buffer line = { 0 };
+    struct buffer line = {};
     for (size_t i = 0; i < first.count; i++) {
         words_quote(&line, first.items[i]);
         buffer_append_char(&line, ' ');

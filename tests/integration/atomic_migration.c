@@ -124,7 +124,7 @@ static struct node *add_replica(struct cluster *cluster, const char *program, st
 
 static void send_random_commands(struct random_commands *commands, struct node *nodes[2])
 {
-    struct buffer batch = { 0 };
+    struct buffer batch = {};
     int count = 0;
     for (; count < 100 || commands->in_multi; count++)
         random_commands_append(commands, &batch);
@@ -529,7 +529,7 @@ Test(atomic_migration, arriving_keys_are_hidden_and_leave_with_their_job)
 Test(atomic_migration, source_keeps_its_keys_until_the_target_has_synced_them)
 {
     struct cluster *cluster = start_cluster(2, 0, "");
-    bad_host_begin((struct bad_host){ 0 });
+    bad_host_begin((struct bad_host){});
     struct node *source = cluster->nodes[0], *target = add_node(cluster, NULL);
     bad_host_end();
     node_expect(target, "OK", "CONFIG SET appendonly yes");

@@ -308,7 +308,7 @@ static void *run_pair(void *context)
     struct pair *pair = context;
     struct raw *taker = raw_open(pair->port), *pusher = raw_open(pair->port);
     const char *take = scratch_printf("BLPOP pair%d 0\r\nECHO last\r\n", pair->number);
-    struct buffer push = { 0 };
+    struct buffer push = {};
     buffer_printf(&push, "RPUSH pair%d x\r\n", pair->number);
     for (int i = 0; i < MESSAGES; i++)
         buffer_append_text(&push, "PUBLISH news x\r\n");

@@ -38,7 +38,7 @@ static void *increment(void *context)
 {
     struct load *load = context;
     struct client *client = client_open(load->port);
-    long long last[MANY_KEYS] = { 0 };
+    long long last[MANY_KEYS] = {};
     for (int round = 0; round < ROUNDS; round += BATCH) {
         for (int i = 0; i < BATCH; i++)
             client_queue(client, "INCR %s", load->key_of(load, round + i));
@@ -507,7 +507,7 @@ Test(clients, memory_of_closed_clients_is_no_longer_shown)
 Test(clients, pipelines_may_be_split_anywhere)
 {
     struct node *node = node_start_owner("");
-    struct buffer all = { 0 };
+    struct buffer all = {};
     for (int i = 0; i < 500; i++)
         buffer_printf(&all, "*2\r\n$4\r\nECHO\r\n$3\r\n%03d\r\n", i);
     struct raw *raw = raw_open(node_port(node));

@@ -200,7 +200,7 @@ static void check_moment(struct node *node)
     cr_expect_eq(client_integer(client, "SCARD {x}left") + client_integer(client, "SCARD {x}right"),
         MEMBERS);
     cr_expect_eq(client_integer(client, "SINTERCARD 2 {x}left {x}right"), 0);
-    int times[ELEMENTS] = { 0 }, wrong = 0;
+    int times[ELEMENTS] = {}, wrong = 0;
     count_elements(client, "{x}front", times);
     count_elements(client, "{x}back", times);
     for (int i = 0; i < ELEMENTS; i++)
@@ -274,7 +274,7 @@ static void fill_members(struct client *client, const char *command, int total)
                          : command[0] == 'Z' ? " %d member:%d"
                                              : " member:%d";
     for (int at = 0; at < total; at += PER_COMMAND) {
-        struct buffer line = { 0 };
+        struct buffer line = {};
         buffer_append_text(&line, command);
         for (int i = at; i < at + PER_COMMAND; i++)
             buffer_printf(&line, format, i, i);

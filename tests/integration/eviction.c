@@ -356,7 +356,7 @@ Test(eviction, requests_that_many_clients_have_piled_up_evict_nothing, CASE_TEST
 Test(eviction, the_exemption_of_piled_up_requests_ends_when_their_client_blocks, CASE_TEST)
 {
     struct node *node = node_start("");
-    struct buffer requests = { 0 };
+    struct buffer requests = {};
     for (int i = 0; i < 900; i++)
         buffer_printf(&requests, "SET k %01000d\r\n", 0);
     buffer_printf(&requests, "BLPOP list 0\r\nSET k %02000d\r\n", 0);
@@ -520,7 +520,7 @@ static int64_t not_counted(struct node *node)
 /* Returns an array of `count` elements as JSON text. */
 static const char *json_array_of(const char *element, int count)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     for (int i = 0; i < count; i++)
         buffer_printf(&text, "%s%s", i == 0 ? "[" : ",", element);
     const char *array = scratch_printf("%s]", text.data);

@@ -255,7 +255,7 @@ static void manual_failover(const char *option, bool lossless)
     struct writer *writer =
         writer_start(cluster, &(struct writer_options){ .keys = 200, .reply_ms = 10000 });
     writer_wait(writer, 400, 20000);
-    int64_t starts[TURNS + 1] = { 0 };
+    int64_t starts[TURNS + 1] = {};
     for (int turn = 0; turn < TURNS; turn++) {
         starts[turn] = now_ms();
         node_expect(

@@ -122,7 +122,7 @@ static const char *const commands[][2] = {
     { "ACL SETUSER u +@json -@write ~*", "OK" },
     { "ACL DRYRUN u JSON.GET d", "OK" },
     { "ACL DRYRUN u JSON.DEL d", "User u has no permissions*" },
-    { 0 },
+    {},
 };
 
 /* Scripts show the types of RESP3. */

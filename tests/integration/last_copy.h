@@ -35,7 +35,7 @@ static inline void disconnect_replica(struct node *replica, struct node *primary
 
 static inline size_t count_copies(struct node *node)
 {
-    glob_t copies = { 0 };
+    glob_t copies = {};
     glob(node_path(node, "dump.rdb.replaced-*"), 0, NULL, &copies);
     size_t count = copies.gl_pathc;
     globfree(&copies);

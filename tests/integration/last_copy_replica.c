@@ -591,7 +591,7 @@ enum sibling { SIBLING_CURRENT, SIBLING_OUTDATED, SIBLING_NEW };
  * replica can't store its snapshot. Returns the other one, after the primary has died. */
 static struct node *restart_beside_full_replica(enum sibling sibling)
 {
-    bad_host_begin((struct bad_host){ 0 });
+    bad_host_begin((struct bad_host){});
     struct cluster *cluster = cluster_start_mixed(1, 3, 2,
         "appendonly yes\nrepl-diskless-sync-delay 0\ncluster-node-timeout 5000\n"
         "cluster-replica-validity-factor 100\n");
@@ -608,7 +608,7 @@ static struct node *restart_beside_full_replica(enum sibling sibling)
         node_expect(primary, "OK", "SET {b}newer %s", scratch_printf("%02000d", 0));
         wait_until(20000, node_in_sync(full, primary));
     }
-    struct bad_host host = { 0 };
+    struct bad_host host = {};
     snprintf(host.failing, sizeof host.failing, "open temp-full-sync-%d*", node_port(full));
     bad_host_change(host);
     node_stop(primary);
@@ -685,7 +685,7 @@ Test(last_copy_replica, empty_primary_accepts_no_key_while_it_leaves_its_role, V
 {
     struct cluster *cluster = cluster_start(2, 0, "%s", long_timeout);
     struct node *source = cluster->nodes[0];
-    bad_host_begin((struct bad_host){ 0 });
+    bad_host_begin((struct bad_host){});
     struct node *targets[2];
     for (int i = 0; i < 2; i++) {
         targets[i] = cluster_add_node(cluster, NULL);
@@ -713,7 +713,7 @@ Test(last_copy_replica, empty_primary_accepts_no_key_while_it_leaves_its_role, V
 /* Such a key would stay in a slot that the node no longer serves. */
 Test(last_copy_replica, primary_accepts_no_key_while_it_gives_up_an_empty_slot, VARIANT_TEST)
 {
-    bad_host_begin((struct bad_host){ 0 });
+    bad_host_begin((struct bad_host){});
     struct cluster *cluster =
         cluster_start(3, 0, "%scluster-require-full-coverage no\n", long_timeout);
     bad_host_end();
@@ -777,7 +777,7 @@ Test(last_copy_replica, replica_of_a_primary_without_an_address_keeps_its_keys, 
 
 Test(last_copy_replica, replica_is_elected_although_its_clock_has_jumped, CASE_TEST)
 {
-    bad_host_begin((struct bad_host){ 0 });
+    bad_host_begin((struct bad_host){});
     struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
     bad_host_end();
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
@@ -790,7 +790,7 @@ Test(last_copy_replica, replica_is_elected_although_its_clock_has_jumped, CASE_T
 /* Otherwise the primary would accept writes while its replica takes over. */
 Test(last_copy_replica, failover_pauses_writes_although_the_clock_has_jumped, CASE_TEST)
 {
-    bad_host_begin((struct bad_host){ 0 });
+    bad_host_begin((struct bad_host){});
     struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
     bad_host_end();
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];

@@ -44,7 +44,7 @@ static atomic_bool stop;
 static void *run_load(void *argument)
 {
     struct load *load = argument;
-    struct buffer out = { 0 };
+    struct buffer out = {};
     while (!atomic_load(&stop) && !load->broken) {
         buffer_consume(&out, out.len);
         for (int i = 0; i < BATCH; i++)
@@ -131,7 +131,7 @@ static void check_refused_requests(struct load *load)
 static void *run_cluster_load(void *argument)
 {
     struct load *load = argument;
-    struct buffer out = { 0 };
+    struct buffer out = {};
     int connected = load->port;
     while (!atomic_load(&stop) && !load->broken && !load->wrong[0]) {
         buffer_consume(&out, out.len);

@@ -152,7 +152,7 @@ struct migration {
 
 static struct migration migration_begin(struct node *node, const char *key, int timeout_ms)
 {
-    struct migration migration = { 0 };
+    struct migration migration = {};
     migration.listener = raw_listen(&migration.port);
     migration.client = open_and_send(
         node, scratch_printf("MIGRATE 127.0.0.1 %d %s 0 %d\r\n", migration.port, key, timeout_ms));
@@ -867,7 +867,7 @@ Test(migrate, commands_behind_one_with_many_keys_run_after_it)
 {
     enum { WORDS = 7 };
     struct node *source = node_start(""), *target = node_start("");
-    struct buffer text = { 0 };
+    struct buffer text = {};
     struct bytes argv[WORDS + MANY] = { BYTES("MIGRATE"), BYTES("127.0.0.1"),
         bytes_of(scratch_printf("%d", node_port(target))), BYTES(""), BYTES("0"), BYTES("60000"),
         BYTES("KEYS") };

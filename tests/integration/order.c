@@ -183,7 +183,7 @@ static void *mix(void *context)
     raw_read_reply(raw, LIMIT_MS);
     raw_read_reply(raw, LIMIT_MS);
     for (int batch = 0; batch < batches(); batch++) {
-        struct buffer out = { 0 };
+        struct buffer out = {};
         for (int i = 0; i < BATCH - 1; i++)
             random_commands_append(&commands, &out);
         append_noise(&out, batch + (int)mixer->seed);

@@ -31,7 +31,7 @@ static struct raw *open_replica(struct node *primary)
 /* Reads the next line that is not empty; returns it without its CR LF. */
 static const char *read_line(struct raw *raw, int limit_ms)
 {
-    struct buffer line = { 0 };
+    struct buffer line = {};
     int64_t deadline = wait_deadline(limit_ms);
     char c = 0;
     while (line.len == 0 || c != '\n') {
@@ -89,7 +89,7 @@ static struct full_resync full_sync(struct node *primary, struct raw *raw)
     cr_assert_eq(strncmp(head, "$EOF:", 5), 0, "%s", head);
     struct bytes got = read_bytes(raw, 9, 5000);
     cr_assert_eq(strncmp(got.data, "REDIS00", 7), 0);
-    char last[40] = { 0 };
+    char last[40] = {};
     while (memcmp(last, head + 5, 40) != 0) {
         memmove(last, last + 1, 39);
         last[39] = read_bytes(raw, 1, 5000).data[0];

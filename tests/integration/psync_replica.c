@@ -346,11 +346,11 @@ Test(psync_replica, unknown_command_stops_replication)
 /* Sends the commands of a file, one in each line. Returns the number of bytes. */
 static long long fake_primary_send_file(struct fake_primary *fake, const char *path)
 {
-    struct buffer stream = { 0 };
+    struct buffer stream = {};
     char *rest = file_read(path, NULL);
     cr_assert_not_null(rest, "%s is missing", path);
     for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
-        struct words words = { 0 };
+        struct words words = {};
         if (*line == '#' || *line == '\0')
             continue;
         cr_assert(words_split(bytes_of(line), &words), "%s", line);

@@ -62,7 +62,7 @@ static bool read_message(struct bytes reply, int *publisher, int *number)
 static void *receive_messages(void *context)
 {
     struct subscriber *subscriber = context;
-    int next[PUBLISHERS] = { 0 }, publisher, number;
+    int next[PUBLISHERS] = {}, publisher, number;
     for (long i = 0; i < (long)PUBLISHERS * MESSAGES; i++) {
         struct bytes reply = raw_read_reply(subscriber->raw, LIMIT_MS);
         if (!read_message(reply, &publisher, &number) || publisher < 0 || publisher >= PUBLISHERS ||
@@ -112,7 +112,7 @@ static void *visit(void *context)
 Test(pubsub, subscribers_get_each_message_once_and_in_order)
 {
     struct node *node = node_start_owner("io-threads 4\n");
-    struct subscriber subscribers[SUBSCRIBERS] = { 0 };
+    struct subscriber subscribers[SUBSCRIBERS] = {};
     struct publisher publishers[PUBLISHERS];
     struct {
         struct publisher who;

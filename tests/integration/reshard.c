@@ -209,7 +209,7 @@ Test(reshard, pipelined_slot_changes_are_answered_in_order)
         { scratch_printf("GET %sc", tag), "$-1\r\n" },
     };
     enum { STEPS = sizeof(steps) / sizeof(*steps), ROUNDS = 100 };
-    struct buffer all = { 0 };
+    struct buffer all = {};
     for (int i = 0; i < STEPS * ROUNDS; i++)
         buffer_printf(&all, "%s\r\n", steps[i % STEPS].command);
     struct raw *raw = raw_open(node_port(move.from));
@@ -227,7 +227,7 @@ Test(reshard, thousands_of_slot_changes_fit_in_one_pipeline)
     enum { COUNT = 5000 };
     struct move move = start_moving_slot_0();
     const char *to = node_id(move.to);
-    struct buffer all = { 0 };
+    struct buffer all = {};
     for (int slot = 1; slot <= COUNT; slot++)
         buffer_printf(
             &all, "CLUSTER SETSLOT %d MIGRATING %s\r\n", slot % 7 ? slot : 16383 - slot, to);

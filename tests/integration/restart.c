@@ -312,7 +312,7 @@ Test(restart, collections_keep_their_expiries)
 {
     static const char with_aof[] = "appendonly yes\nrepl-diskless-sync-delay 0\n";
     int64_t by_aof[TIMED], by_rdb[TIMED];
-    bad_host_begin((struct bad_host){ 0 });
+    bad_host_begin((struct bad_host){});
     struct node *aof = node_start(with_aof), *rdb = node_start("repl-diskless-sync-delay 0\n");
     struct node *aof_late = node_prepare(with_aof), *rdb_late = node_prepare("");
     struct node *streamed = start_synced_replica(aof);

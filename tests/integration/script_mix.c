@@ -300,7 +300,7 @@ static struct raw *open_fickle(struct player *player)
 static bool play_fickly(struct player *player)
 {
     const struct row *row = draw_row(player, farewells, COUNT(farewells));
-    struct buffer requests = { 0 };
+    struct buffer requests = {};
     draw_pipeline(player, row);
     for (const char *text = row->text; text;) {
         text = make_request(player, text);

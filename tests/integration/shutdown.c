@@ -77,7 +77,7 @@ Test(shutdown, without_saving_does_not_wait_for_a_script_that_has_written)
 Test(shutdown, without_saving_sends_no_reply_once_it_has_given_up_a_script)
 {
     enum { CLIENTS = 4 };
-    bad_host_begin((struct bad_host){ 0 });
+    bad_host_begin((struct bad_host){});
     struct node *node = node_start("appendonly yes\nappendfsync no\nio-threads 2\n");
     bad_host_end();
     struct client *clients[CLIENTS];
@@ -203,7 +203,7 @@ Test(shutdown, gives_up_on_a_replica_that_reads_nothing)
 
 Test(shutdown, waits_for_its_replica_although_the_clock_jumps, CASE_TEST)
 {
-    bad_host_begin((struct bad_host){ 0 });
+    bad_host_begin((struct bad_host){});
     struct node *primary = node_start("shutdown-timeout 600\nrepl-diskless-sync-delay 0\n");
     bad_host_end();
     struct node *replica = node_start("replicaof 127.0.0.1 %d\n", node_port(primary));

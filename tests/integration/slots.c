@@ -14,7 +14,7 @@ Test(slots, clusterscan_finds_each_key_once_by_following_redirects)
     struct cluster *cluster = cluster_start(2, 0, "cluster-node-timeout 15000\n");
     cluster_fill(cluster, "{a}", KEYS);
     cluster_fill(cluster, "key", KEYS);
-    int seen[2][KEYS] = { 0 }, redirects = 0;
+    int seen[2][KEYS] = {}, redirects = 0;
     struct node *node = cluster->nodes[1];
     const char *cursor = "0";
     for (bool done = false; !done;) {

@@ -54,7 +54,7 @@ Test(tls, serves_large_values_pipelines_and_messages)
     start("");
     struct tls_client *client = tls_client_open(port, AS_NODE);
     struct tls_client *subscriber = tls_client_open(port, AS_NODE, .version = TLS1_2_VERSION);
-    struct buffer value = { 0 }, requests = { 0 };
+    struct buffer value = {}, requests = {};
     buffer_printf(&value, "$%d\r\n", LARGE);
     for (int i = 0; i < LARGE / 10; i++)
         buffer_printf(&value, "%10d", i);

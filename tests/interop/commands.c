@@ -150,7 +150,7 @@ static redisReply *value_of(redisReply *map, const char *name)
 
 static const char *versions_of(const redisReply *history)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     for (size_t i = 0; history && i < history->elements; i++)
         buffer_printf(&text, "%s ", history->element[i]->element[0]->str);
     buffer_terminate(&text);

@@ -31,7 +31,7 @@ static const char *const scripts[] = {
     {                                                                                              \
         run_script(#name, 2);                                                                      \
     }                                                                                              \
-    Test(differential, name##_resp3, ##__VA_ARGS__)                                                \
+    Test(differential, name##_resp3 __VA_OPT__(, ) __VA_ARGS__)                                    \
     {                                                                                              \
         run_script(#name, 3);                                                                      \
     }

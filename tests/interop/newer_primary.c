@@ -38,7 +38,7 @@ static void follow_random_commands(const char *peer)
         .with_unpredictable = true,
         .with_newest = true };
     struct raw *raw = raw_open(node_port(primary));
-    struct buffer requests = { 0 };
+    struct buffer requests = {};
     for (int sent = 0; sent < test_amount(5000, 2000); sent += BATCH) {
         requests.len = 0;
         for (int i = 0; i < BATCH; i++)

@@ -89,7 +89,7 @@ static void run_batch(struct sides *sides, struct random_commands *commands, int
 {
     const struct command_pattern *batch[BATCH];
     size_t starts[BATCH + 1];
-    struct buffer out = { 0 };
+    struct buffer out = {};
     for (int i = 0; i < size; i++) {
         starts[i] = out.len;
         batch[i] = random_commands_append(commands, &out);

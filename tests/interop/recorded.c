@@ -16,7 +16,7 @@ TestSuite(recorded, .init = nodes_begin, .fini = nodes_end);
 
 static const char *ask(struct client *client, const char *line)
 {
-    struct words words = { 0 };
+    struct words words = {};
     const char *argv[64];
     size_t lens[64];
     cr_assert(words_split(bytes_of(line), &words) && words.count <= 64, "%s", line);
@@ -34,7 +34,7 @@ static const char *ask(struct client *client, const char *line)
 
 static void run_at(struct node *node, const char *path)
 {
-    struct buffer record = { 0 };
+    struct buffer record = {};
     const char *command = "", *reply = "";
     char *rest = file_read(path, NULL);
     cr_assert_not_null(rest, "%s is missing", path);

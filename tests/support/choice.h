@@ -12,7 +12,6 @@
 #define TESTS_SUPPORT_CHOICE_H
 
 #include <criterion/types.h>
-#include <stdbool.h>
 
 #define LONG_TEST .data = (void *)1
 #define SHORTENED_TEST .data = (void *)2

@@ -211,7 +211,7 @@ const char *reply_text(const redisReply *reply)
 {
     if (reply == NULL)
         return NULL;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     client_append_reply_text(&text, reply);
     const char *copy = scratch_copy(text.len > 0 ? text.data : "", text.len);
     buffer_free(&text);

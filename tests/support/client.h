@@ -7,7 +7,6 @@
 
 #include <hiredis/hiredis.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct client;

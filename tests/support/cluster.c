@@ -324,7 +324,7 @@ static bool cluster_node_is_healthy(
 
 bool cluster_is_healthy(struct cluster *cluster)
 {
-    const char *roles[sizeof(cluster->nodes) / sizeof(*cluster->nodes)] = { 0 };
+    const char *roles[sizeof(cluster->nodes) / sizeof(*cluster->nodes)] = {};
     for (int i = 0; i < cluster->count; i++)
         if (node_runs(cluster->nodes[i]))
             roles[i] = node_role(cluster->nodes[i]);

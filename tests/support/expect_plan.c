@@ -7,7 +7,7 @@
 static const char *expect_plan_write(
     const struct plan *plan, void (*write)(const struct plan *plan, struct buffer *out))
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     write(plan, &out);
     const char *text = scratch_copy(out.data ? out.data : "", out.len);
     buffer_free(&out);

@@ -118,7 +118,7 @@ void fake_cluster_create(struct model *model, const char *slots_7001, const char
         "master_link_status:up\r\nslave_repl_offset:99\r\ndb0:keys=5461,expires=0\r\n",
     };
     for (int viewer = 0; viewer < 5; viewer++) {
-        struct buffer text = { 0 };
+        struct buffer text = {};
         for (int i = 0; i < 5; i++) {
             bool own = i == viewer;
             const char *bracket = strchr(slots[i], '[');

@@ -2,7 +2,6 @@
 #ifndef TESTS_SUPPORT_FILE_H
 #define TESTS_SUPPORT_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The whole file, with a zero byte after it; NULL where there is no file. The text lives until the

@@ -23,7 +23,7 @@ void journal_text_read(struct journal_reader *reader, struct buffer *out)
 
 void journal_text_expect(struct journal_reader *reader, const char *text)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     journal_text_read(reader, &out);
     buffer_terminate(&out);
     cr_expect_str_eq(out.data, text);

@@ -364,7 +364,7 @@ void nodes_end(void)
 {
     const char *early = NULL, *reports = NULL;
     bool has_sanitizer = test_slowness() > 1;
-    size_t logged[NODES_MAX] = { 0 };
+    size_t logged[NODES_MAX] = {};
     for (int i = 0; i < node_count; i++) {
         struct node *node = nodes[i];
         bool ran = node->pid != 0;

@@ -8,7 +8,6 @@
 #define TESTS_SUPPORT_NODE_H
 
 #include "tests/support/client.h"
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* A configuration with no lines is an empty format. */

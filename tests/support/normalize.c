@@ -124,7 +124,7 @@ static void normalize_put_deep(struct buffer *out, struct bytes reply)
     }
     bool sorted = reply.data[0] != '%' && normalize_is_one_type(elements, count);
     for (size_t i = 0; i < count; i++) {
-        struct buffer element = { 0 };
+        struct buffer element = {};
         normalize_put_deep(&element, elements[i]);
         elements[i] = (struct bytes){ scratch_copy(element.data, element.len), element.len };
         buffer_free(&element);
@@ -299,7 +299,7 @@ static bool normalize_equal_as_written(
         normalize_read_number(b, &right) && a.data[0] == b.data[0])
         return (left < 0) == (right < 0) &&
                fabs(left - right) <= (left < 0 ? 0 : strtod(normalize->argument.data, NULL));
-    struct buffer one = { 0 }, other = { 0 };
+    struct buffer one = {}, other = {};
     normalize_put(&one, normalize, a);
     normalize_put(&other, normalize, b);
     bool equal = normalize->kind == NORMALIZE_FIELD_NAMES
@@ -341,7 +341,7 @@ bool normalize_equal(const struct normalize *normalize, struct bytes a, struct b
 {
     if (normalize_equal_as_written(normalize, a, b))
         return true;
-    struct buffer one = { 0 }, other = { 0 };
+    struct buffer one = {}, other = {};
     normalize_shorten_doubles(&one, a);
     normalize_shorten_doubles(&other, b);
     bool equal = one.len > 0 && other.len > 0 &&

@@ -59,7 +59,7 @@ void outage_lose_primary(struct model **replaced, const char *server,
     if (watched)
         fake_cluster_set_saving(model, 7001, disk->save, disk->appendonly);
     else
-        primary->figures = (struct model_figures){ 0 };
+        primary->figures = (struct model_figures){};
     primary->figures_at = watched ? primary->figures_at : 0;
     fake_cluster_silence(model, 7004);
     for (int i = down - 1; i >= 0; i--)
@@ -141,7 +141,7 @@ void outage_expect_recovery_advice(struct model *model, const char *part, bool e
 {
     int primary = fake_cluster_find(model, 7001);
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
-    char advice[sizeof(struct finding){ 0 }.advice];
+    char advice[sizeof(struct finding){}.advice];
     recovery_advise(model, primary, &recovery, "", advice, sizeof advice);
     cr_expect_eq(strstr(advice, part) != NULL, expected, "%s", advice);
 }

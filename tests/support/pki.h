@@ -3,8 +3,6 @@
 #ifndef TESTS_SUPPORT_PKI_H
 #define TESTS_SUPPORT_PKI_H
 
-#include <stdbool.h>
-
 struct pki_options {
     const char *issuer;   /* the name of its CA; NULL: "ca"; its own name: it is a root */
     bool is_ca;           /* otherwise it is for 127.0.0.1 */

@@ -113,7 +113,7 @@ static void *pushers_run(void *context)
     struct pusher *pusher = context;
     struct raw *raw = NULL;
     bool has_other = pusher->pushers->options.other_ip != NULL, other = false;
-    struct buffer requests = { 0 };
+    struct buffer requests = {};
     while (!atomic_load(&pusher->pushers->stop)) {
         if (raw == NULL)
             raw = pushers_connect(pusher, other);

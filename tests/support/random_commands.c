@@ -770,7 +770,7 @@ const struct command_pattern *random_commands_append(
 {
     const struct command_pattern *pattern = random_pattern(commands);
     char words[128], *rest = NULL;
-    struct buffer values[WORDS_MAX] = { 0 };
+    struct buffer values[WORDS_MAX] = {};
     size_t count = 0;
     int key = (int)random_number_below(commands, KEYS);
     snprintf(words, sizeof(words), "%s", pattern->words);
@@ -792,5 +792,5 @@ const struct command_pattern *random_commands_append(
     return pattern;
 }
 
-_Static_assert(COUNT(patterns) + COUNT(unpredictable_patterns) < RANDOM_COMMANDS_PATTERNS_MAX,
+static_assert(COUNT(patterns) + COUNT(unpredictable_patterns) < RANDOM_COMMANDS_PATTERNS_MAX,
     "raise RANDOM_COMMANDS_PATTERNS_MAX");

@@ -5,7 +5,6 @@
 
 #include "common/buffer.h"
 #include "tests/support/normalize.h"
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -26,7 +26,7 @@ static struct raw *raw_connect(const char *ip, int port, int receive_buffer, int
     cr_assert(fd >= 0, "socket: %s", strerror(errno));
     if (receive_buffer > 0)
         setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &receive_buffer, sizeof(receive_buffer));
-    struct timeval limit = { .tv_sec = limit_s }, none = { 0 };
+    struct timeval limit = { .tv_sec = limit_s }, none = {};
     setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
     struct sockaddr_in address = { .sin_family = AF_INET, .sin_port = htons((uint16_t)port) };
     cr_assert_eq(inet_pton(AF_INET, ip, &address.sin_addr), 1);
@@ -125,7 +125,7 @@ bool raw_send_text(struct raw *raw, const char *text)
 
 bool raw_send_command(struct raw *raw, int argc, const char **argv)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     resp_write_array(&out, (size_t)argc);
     for (int i = 0; i < argc; i++)
         resp_write_bulk(&out, bytes_of(argv[i]));
@@ -203,7 +203,7 @@ bool raw_wait_closed(struct raw *raw, int limit_ms)
 
 const char *raw_escape(struct bytes bytes)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     for (size_t i = 0; i < bytes.len && i < 600; i++) {
         unsigned char c = (unsigned char)bytes.data[i];
         if (c == '\r' || c == '\n')

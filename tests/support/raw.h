@@ -4,7 +4,6 @@
 #define TESTS_SUPPORT_RAW_H
 
 #include "common/buffer.h"
-#include <stdbool.h>
 
 struct raw;
 

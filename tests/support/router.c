@@ -100,7 +100,7 @@ static redisReply *router_ask_entry(struct router *router, int entry, bool askin
 struct router_answer router_run(
     struct router *router, bool retry, const char *key, int argc, const char **argv)
 {
-    struct router_answer answer = { 0 };
+    struct router_answer answer = {};
     unsigned slot = slot_of_key(bytes_of(key));
     bool asking = false;
     int entry = router->entry_of[slot] - 1;

@@ -35,7 +35,7 @@ const char *sanitizer_reports(const char *folder)
 {
     DIR *open = opendir(folder);
     struct dirent *entry;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     while (open != NULL && (entry = readdir(open)) != NULL) {
         if (strncmp(entry->d_name, "sanitizer.", 10) != 0)
             continue;

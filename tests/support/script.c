@@ -190,7 +190,7 @@ static struct raw *script_connection(struct run *run, int side)
 
 static void script_send_words(struct run *run, int side, const struct bytes *words, size_t count)
 {
-    struct buffer out = { 0 }, word = { 0 };
+    struct buffer out = {}, word = {};
     resp_write_array(&out, count);
     for (size_t i = 0; i < count; i++) {
         word.len = 0;
@@ -231,7 +231,7 @@ static bool script_equals_reference(
     struct run *run, const struct modifiers *modifiers, const struct bytes *all, int reference)
 {
     struct bytes replies[2] = { all[reference], all[TESTED] };
-    struct buffer hidden[2] = { 0 };
+    struct buffer hidden[2] = {};
     if (modifiers->save.len > 0)
         return replies[0].len == 0 || replies[1].len == 0 ||
                replies[0].data[0] == replies[1].data[0];
@@ -297,7 +297,7 @@ static struct bytes script_repeat_until(struct run *run, int side,
 /* All replies, and then "(closed)" or "(open)". */
 static struct bytes script_read_until_closed(struct raw *raw, int limit_ms)
 {
-    struct buffer all = { 0 };
+    struct buffer all = {};
     const char *end = raw_wait_closed(raw, limit_ms) ? "(closed)" : "(open)";
     for (struct bytes reply; (reply = raw_read_reply(raw, 0)).len > 0;)
         buffer_append(&all, reply.data, reply.len);
@@ -319,7 +319,7 @@ static bool script_reply_is_missing(struct bytes replies)
 /* The next `count` replies, one after the other. */
 static struct bytes script_read_replies(struct raw *raw, int count)
 {
-    struct buffer all = { 0 };
+    struct buffer all = {};
     for (int i = 0; i < count; i++) {
         struct bytes reply = raw_read_reply(raw, REPLY_LIMIT_MS);
         if (reply.len == 0)
@@ -374,7 +374,7 @@ static void script_run_command(struct run *run, const char *line, const struct m
         else if (!modifiers->silent)
             replies[side] = script_read_reply(run, side);
     if (modifiers->save.len > 0) {
-        struct bytes values[SIDES] = { 0 };
+        struct bytes values[SIDES] = {};
         for (int side = 0; side < run->sides; side++) {
             struct bytes text = script_reply_text(replies[side]);
             values[side] = (struct bytes){ scratch_copy(text.data, text.len), text.len };
@@ -428,7 +428,7 @@ static size_t script_read_modifiers(
 
 static void script_run_line(struct run *run, const char *line)
 {
-    struct modifiers modifiers = { 0 };
+    struct modifiers modifiers = {};
     if (strncmp(line, "@raw ", 5) == 0 || strncmp(line, "@closed @raw ", 13) == 0) {
         modifiers.raw = true;
         modifiers.closed = line[1] == 'c';
@@ -448,7 +448,7 @@ static void script_run_line(struct run *run, const char *line)
 /* @reply */
 static void script_run_reply(struct run *run)
 {
-    struct modifiers modifiers = { 0 };
+    struct modifiers modifiers = {};
     struct bytes replies[SIDES];
     for (int side = 0; side < run->sides; side++)
         replies[side] = script_read_reply(run, side);
@@ -507,7 +507,7 @@ static void script_start_servers(struct run *run, const char *text)
     }
     for (int side = 0; cluster && side < run->sides; side++)
         wait_until(10000, strstr(node_text(run->node[side], "CLUSTER INFO"), "cluster_state:ok"));
-    struct bytes port[SIDES] = { 0 }, bus[SIDES] = { 0 }, folder[SIDES] = { 0 }, id[SIDES] = { 0 };
+    struct bytes port[SIDES] = {}, bus[SIDES] = {}, folder[SIDES] = {}, id[SIDES] = {};
     for (int side = 0; side < run->sides; side++) {
         port[side] = bytes_of(scratch_printf("%d", node_port(run->node[side])));
         bus[side] = bytes_of(scratch_printf("%d", node_port(run->node[side]) + 10000));
@@ -555,7 +555,7 @@ static bool script_run_directive(struct run *run, const char *line, bool *stop)
 
 void script_run(const char *path, int protocol)
 {
-    struct run state = { 0 }, *run = &state;
+    struct run state = {}, *run = &state;
     const char *text = file_read(path, NULL);
     bool stop = false;
     cr_assert_not_null(text, "%s: no such file", path);

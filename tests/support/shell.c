@@ -73,7 +73,7 @@ static char *shell_cut_word(char **rest)
 
 void shell_exec_if_plain(const char *line)
 {
-    char *words[64] = { 0 }, *rest = strdupa(line); /* no lock, which another thread may hold */
+    char *words[64] = {}, *rest = strdupa(line); /* no lock, which another thread may hold */
     size_t count = 0;
     while (*rest != '\0')
         if (count == sizeof(words) / sizeof(*words) - 1 ||
@@ -134,7 +134,7 @@ int shell_run(int limit_ms, const char **output, const char *format, ...)
     cr_assert_eq(pipe2(ends, O_CLOEXEC), 0);
     pid_t pid = shell_start(line, ends[1]);
     close(ends[1]);
-    struct buffer text = { 0 };
+    struct buffer text = {};
     bool ended = shell_read_output(ends[0], deadline, &text);
     close(ends[0]);
     int status = 0;

@@ -2,8 +2,6 @@
 #ifndef TESTS_SUPPORT_SHELL_H
 #define TESTS_SUPPORT_SHELL_H
 
-#include <stdbool.h>
-
 /* These return absolute paths. The test fails where there is no such program. */
 const char *server_path(void);              /* $SERVER, or build/slotd */
 const char *console_path(void);             /* $CONSOLE, or build/slotctl */

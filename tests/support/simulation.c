@@ -210,7 +210,7 @@ static void sim_close_side(struct sim *sim, struct connection *connection, unsig
     if (connection->link[side] != 0)
         sim->nodes[connection->node[side]].by_link[connection->link[side]] = NULL;
     if (tell)
-        sim_send_packet(sim, connection, side, PACKET_CLOSE, (struct bytes){ 0 });
+        sim_send_packet(sim, connection, side, PACKET_CLOSE, (struct bytes){});
 }
 
 static struct sim_node *sim_node_at(struct sim *sim, const struct address *address)
@@ -253,12 +253,12 @@ static void sim_accept_connection(struct sim *sim, struct connection *connection
         return;
     }
     if (target->cluster == NULL || target->refuses) {
-        sim_send_packet(sim, connection, 1, PACKET_REFUSED, (struct bytes){ 0 });
+        sim_send_packet(sim, connection, 1, PACKET_REFUSED, (struct bytes){});
         return;
     }
     connection->open[1] = connection->established = true;
-    sim_send_packet(sim, connection, 0, PACKET_ACCEPT, (struct bytes){ 0 });
-    sim_send_packet(sim, connection, 1, PACKET_CONNECTED, (struct bytes){ 0 });
+    sim_send_packet(sim, connection, 0, PACKET_ACCEPT, (struct bytes){});
+    sim_send_packet(sim, connection, 1, PACKET_CONNECTED, (struct bytes){});
 }
 
 static void sim_sync_config(struct sim_node *node)
@@ -308,7 +308,7 @@ static void sim_apply_effect(
             node->keys.bits[i] &= (uint8_t)~effect->slots->bits[i];
         break;
     case CLUSTER_EFFECT_EMPTY_DATA:
-        node->keys = (struct slot_set){ 0 };
+        node->keys = (struct slot_set){};
         break;
     case CLUSTER_EFFECT_FOLLOW:
         node->follows = true;
@@ -633,7 +633,7 @@ __attribute__((no_sanitize("address", "undefined"), noinline)) static void sim_a
 
 static bool sim_has_two_writers(struct sim *sim)
 {
-    struct slot_set taken = { { 0 } }, twice = { { 0 } };
+    struct slot_set taken = {}, twice = {};
     for (unsigned i = 0; i < sim->options.nodes; i++)
         if (sim_takes_writes(sim, i))
             sim_add_writer(&sim->nodes[i].cluster->myself->slots, &taken, &twice);
@@ -732,7 +732,7 @@ static void sim_write_ip(char *ip, unsigned index)
 static void sim_write_formed_configs(struct sim *sim)
 {
     unsigned count = sim->options.nodes, primaries = sim->options.primaries;
-    struct node_id ids[SIM_NODES_MAX] = { 0 };
+    struct node_id ids[SIM_NODES_MAX] = {};
     for (unsigned i = 0; i < count; i++) {
         for (unsigned digit = 0; digit < NODE_ID_LEN; digit++)
             ids[i].text[digit] = "0123456789abcdef"[sim_random(sim, 16)];
@@ -781,8 +781,8 @@ static void sim_skip_greeting(struct sim *sim, struct connection *connection, ui
 /* Connects all nodes without a message. */
 static void sim_connect_all(struct sim *sim)
 {
-    struct message message = { 0 };
-    gossip_shorten(sim->nodes[0].cluster, &(struct cluster_link){ 0 }, &message, NULL, NULL);
+    struct message message = {};
+    gossip_shorten(sim->nodes[0].cluster, &(struct cluster_link){}, &message, NULL, NULL);
     for (unsigned i = 0; i < sim->options.nodes; i++) {
         links_tick(sim->nodes[i].cluster);
         sim_apply_effects(sim, i);
@@ -886,7 +886,7 @@ void sim_lose_data(struct sim *sim, unsigned index)
     node->has_data = false;
     node->lost_data = true;
     node->offset = 0;
-    node->keys = (struct slot_set){ 0 };
+    node->keys = (struct slot_set){};
 }
 
 /* A host that has power again resets all connections from before that are still open on the other
@@ -898,7 +898,7 @@ static void sim_reset_old_connections(struct sim *sim, unsigned index)
         for (unsigned side = 0; side < 2; side++)
             if (connection->node[side] == index && !connection->open[side] &&
                 connection->established && connection->open[!side])
-                sim_send_packet(sim, connection, side, PACKET_RESET, (struct bytes){ 0 });
+                sim_send_packet(sim, connection, side, PACKET_RESET, (struct bytes){});
     }
 }
 
@@ -945,8 +945,8 @@ void sim_reset_connections(struct sim *sim, unsigned node)
         if ((connection->node[0] != node && connection->node[1] != node) || !connection->open[0] ||
             !connection->open[1] || connection->link[1] == 0)
             continue;
-        sim_send_packet(sim, connection, 0, PACKET_RESET, (struct bytes){ 0 });
-        sim_send_packet(sim, connection, 1, PACKET_RESET, (struct bytes){ 0 });
+        sim_send_packet(sim, connection, 0, PACKET_RESET, (struct bytes){});
+        sim_send_packet(sim, connection, 1, PACKET_RESET, (struct bytes){});
     }
 }
 

@@ -231,6 +231,6 @@ int slotctl_release(void)
 
 bool slotctl_has_ended(pid_t pid)
 {
-    siginfo_t info = { 0 };
+    siginfo_t info = {};
     return waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == pid;
 }

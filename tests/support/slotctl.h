@@ -13,7 +13,7 @@ enum { SLOTCTL_LIMIT_MS = 60000 };
 /* Defines two tests that call the function `name`: one with clusters of the server under test, and
  * one, called name_redis, with clusters of redis-server. The first may have options, as in Test. */
 #define TEST_BOTH(suite, name, ...)                                                                \
-    Test(suite, name, ##__VA_ARGS__)                                                               \
+    Test(suite, name __VA_OPT__(, ) __VA_ARGS__)                                                   \
     {                                                                                              \
         name();                                                                                    \
     }                                                                                              \

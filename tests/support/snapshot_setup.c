@@ -234,7 +234,7 @@ static void snapshot_setup_load(
 {
     struct rdb_reader reader;
     struct error error = { "" };
-    struct rdb_load_options options = { 0 };
+    struct rdb_load_options options = {};
     whole_store_clear(store);
     rdb_reader_init(&reader, &(struct rdb_reader_options){ .memory = rdb, .verify = true });
     cr_assert(rdb_load(store, &reader, &options, result, &error), "%s", error.text);

@@ -16,7 +16,7 @@ struct rdb_sink string_rdb_sink(struct buffer *out)
 
 struct buffer string_rdb_write(struct bytes value, bool compress, bool checksum, size_t flush_at)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     struct rdb_writer writer;
     struct rdb_preamble preamble = { .created = 1700000000, .used_memory = 1 << 20 };
     struct rdb_key key = { BYTES("key"), RDB_NO_EXPIRY, RDB_NO_IDLE, RDB_NO_FREQ, RDB_TYPE_STRING };

@@ -28,8 +28,8 @@ struct terminal {
 };
 
 #define tmux(terminal, output, format, ...)                                                        \
-    shell_run(CLIENT_MS, output, "'%s' -u -S '%s' " format, (terminal)->tmux, (terminal)->socket,  \
-        ##__VA_ARGS__)
+    shell_run(CLIENT_MS, output, "'%s' -u -S '%s' " format, (terminal)->tmux,                      \
+        (terminal)->socket __VA_OPT__(, ) __VA_ARGS__)
 
 static pid_t terminal_start_tmux(const char *program, const char *socket)
 {

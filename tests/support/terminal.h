@@ -3,7 +3,6 @@
 #ifndef TESTS_SUPPORT_TERMINAL_H
 #define TESTS_SUPPORT_TERMINAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

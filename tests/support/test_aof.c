@@ -41,7 +41,7 @@ static size_t test_aof_command(struct bytes argv[2], char digits[NUMBER_TEXT_MAX
 /* In the journal, there is a shorter or a longer text than the command in the file. */
 static int64_t test_aof_append_substituted(struct test_aof *test, const struct bytes argv[2])
 {
-    struct buffer file = { 0 };
+    struct buffer file = {};
     resp_write_command(&file, argv, 2);
     resp_write_command(&file, &BYTES("EXEC"), 1);
     struct bytes for_file = buffer_bytes(&file);
@@ -74,7 +74,7 @@ int64_t test_aof_append(struct test_aof *test, int count)
 
 void test_aof_write_base(const char *path, int count)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     for (int i = 0; i < count; i++) {
         struct bytes argv[2];
         char digits[NUMBER_TEXT_MAX];
@@ -114,7 +114,7 @@ static int64_t test_aof_load_rdb(void *context, int fd, const char *path, struct
 
 struct test_aof_content test_aof_load(struct test_aof *test)
 {
-    struct test_aof_content loaded = { 0 };
+    struct test_aof_content loaded = {};
     struct aof_loader loader = { .context = &loaded,
         .load_rdb = test_aof_load_rdb,
         .apply = test_aof_apply,

@@ -71,7 +71,7 @@ static void value_write_scored(struct buffer *out, const redisReply *reply)
 
 struct buffer value_text(struct client *client, const char *key, size_t len)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     redisReply *type = client_command(client, "TYPE %b", key, len);
     cr_assert_not_null(type, "no reply: %s", client_error(client));
     buffer_append_text(&out, type->str);

@@ -10,7 +10,7 @@
  * has been waited so far. */
 enum { SHORTEST_PAUSE_MS = 10, LONGEST_PAUSE_MS = 100, PAUSE_FACTOR = 4 };
 enum { LONGEST_BACKOFF_MS = 250, BACKOFF_DIVISOR = 16 };
-static _Thread_local int64_t evaluation_start;
+static thread_local int64_t evaluation_start;
 
 enum { DEFAULT_LIMIT_S = 60, LOAD_INTERVAL_MS = 100 };
 /* So that a test can still say what it waited for: tests/tool/run-tests kills it after 900 s. */
@@ -52,8 +52,8 @@ static double machine_load(void)
 static double time_factor(void)
 {
     /* Reading the load costs more than a request to a server. */
-    static _Thread_local double load;
-    static _Thread_local int64_t next_reading;
+    static thread_local double load;
+    static thread_local int64_t next_reading;
     if (now_ms() >= next_reading) {
         load = machine_load();
         next_reading = now_ms() + LOAD_INTERVAL_MS;

@@ -7,7 +7,6 @@
 #define TESTS_SUPPORT_WAIT_H
 
 #include <criterion/criterion.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 int64_t now_ms(void); /* the monotonic clock */

@@ -2,8 +2,6 @@
 #ifndef TESTS_SUPPORT_WAKEUP_H
 #define TESTS_SUPPORT_WAKEUP_H
 
-#include <stdbool.h>
-
 int wakeup_create(void); /* returns the file descriptor; the caller closes it */
 /* The function to pass to the code under test, with a pointer to the file descriptor (int *). */
 void wakeup_signal(void *fd);

@@ -8,7 +8,6 @@
  *
  * usage: ansi2svg COLUMNS ROWS */
 #include <locale.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -109,7 +108,7 @@ static void apply_sgr(struct look *look, const int *numbers, int count)
  * skipped. Sequences that switch the character set can be ignored, because tmux writes UTF-8. */
 static void read_escape(struct look *look)
 {
-    int numbers[SGR_MAX] = { 0 }, count = 1;
+    int numbers[SGR_MAX] = {}, count = 1;
     wint_t c = getwchar();
     if (c == L'(' || c == L')') {
         getwchar();

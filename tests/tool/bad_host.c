@@ -10,7 +10,6 @@
 #include <fnmatch.h>
 #include <netdb.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +24,7 @@
 
 enum { DATA_MAX = 20000 }; /* bytes of a write that are matched */
 
-static const volatile struct bad_host *bad_host = &(const struct bad_host){ 0 };
+static const volatile struct bad_host *bad_host = &(const struct bad_host){};
 
 __attribute__((constructor)) static void bad_host_open(void)
 {

@@ -100,7 +100,7 @@ static void large_write_info(
 static void large_record_node(
     struct recording *recording, const struct cluster *cluster, int node, int64_t wall)
 {
-    struct buffer address = { 0 }, text = { 0 };
+    struct buffer address = {}, text = {};
     int second = (int)(wall / 1000 - START);
     large_write_address(&address, node);
     buffer_terminate(&address);

@@ -109,7 +109,7 @@ Test(acl, a_description_makes_an_equal_user)
     for (unsigned id = 0; id < command_count(); id++) {
         struct error error;
         struct acl_user *user = acl_user_create(), *again = acl_user_create();
-        struct buffer rules = { 0 };
+        struct buffer rules = {};
         buffer_printf(&rules, "%s%s -%s +%s", id % 2 ? "+@all " : "",
             id % 3 ? "+@fast -@dangerous" : "-@write", command_by_id(id)->name,
             command_by_id((id * 7 + 1) % command_count())->name);
@@ -206,8 +206,8 @@ Test(acl, requests_are_allowed_or_denied)
 
 Test(acl, all_errors_of_a_file_are_reported_with_their_lines)
 {
-    struct acl_loaded loaded = { 0 };
-    struct buffer errors = { 0 };
+    struct acl_loaded loaded = {};
+    struct buffer errors = {};
     cr_expect(acl_file_parse(
         BYTES("user a on\r\n\n \t user b (+get ~x)\nuser c"), "f", &loaded, &errors));
     cr_expect_eq(loaded.count, 3);

@@ -198,8 +198,8 @@ Test(aof, commands_of_9_mb_are_written)
 {
     const char *folder = scratch_folder();
     struct test_aof test = test_aof_start(folder, CONFIG_FSYNC_EVERYSEC);
-    struct buffer ping = { 0 };
-    struct buffer value = { 0 };
+    struct buffer ping = {};
+    struct buffer value = {};
     buffer_reserve(&value, 9000000);
     memset(value.data, '*', value.len = 9000000);
     struct bytes argv[] = { BYTES("PING"), buffer_bytes(&value) };

@@ -157,7 +157,7 @@ static void append_set(struct test_aof *test, struct state *state, int key, int 
 
 static void write_state(const char *path, const struct state *state)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     for (int i = 0; i < KEYS; i++) {
         struct bytes argv[] = { BYTES("SET"), bytes_of(scratch_printf("key:%d", i)),
             bytes_of(scratch_printf("%lld", (long long)state->values[i])) };

@@ -6,9 +6,9 @@
 
 Test(aof_manifest, is_read_back)
 {
-    struct aof_manifest manifest = { 0 }, read;
+    struct aof_manifest manifest = {}, read;
     struct error error;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     aof_manifest_add_base(&manifest, "my \"file\".aof", true);
     aof_manifest_add_increment(&manifest, "my \"file\".aof");
     aof_manifest_add_increment(&manifest, "my \"file\".aof");

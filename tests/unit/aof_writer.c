@@ -331,7 +331,7 @@ static struct test_aof lose_too_much(void)
     struct test_aof test = test_aof_start(scratch_folder(), CONFIG_FSYNC_EVERYSEC);
     aof_rewrite_fail_early(test.aof); /* its backoff doesn't delay the repair */
     atomic_store(&sync_errno, EIO);
-    struct buffer ping = { 0 };
+    struct buffer ping = {};
     buffer_reserve(&ping, 20 << 20);
     memset(ping.data, 'x', ping.len = 20 << 20);
     struct bytes argv[] = { BYTES("PING"), buffer_bytes(&ping) };
@@ -376,7 +376,7 @@ Test(aof_writer, confirms_nothing_behind_possible_damage, CASE_TEST)
 Test(aof_writer, reports_possible_damage_when_it_stops, CASE_TEST)
 {
     struct test_aof test = lose_too_much();
-    struct error error = { 0 };
+    struct error error = {};
     cr_expect_not(aof_stop(test.aof, WAIT_MS, &error));
     cr_expect_not_null(strstr(error.text, "may be damaged"), "%s", error.text);
     test_aof_free(&test);

@@ -13,7 +13,7 @@ static void expect_text(const struct buffer *buffer, const char *text)
 
 Test(buffer, holds_everything_that_was_appended)
 {
-    struct buffer buffer = { 0 };
+    struct buffer buffer = {};
     char expected[5001] = "";
     for (int i = 0; i < 1000; i++) {
         buffer_append_text(&buffer, "abc");
@@ -29,7 +29,7 @@ Test(buffer, holds_everything_that_was_appended)
 
 Test(buffer, allocates_no_memory_for_nothing)
 {
-    struct buffer buffer = { 0 };
+    struct buffer buffer = {};
     buffer_append(&buffer, NULL, 0);
     buffer_append_text(&buffer, "");
     buffer_printf(&buffer, "%s", "");
@@ -40,7 +40,7 @@ Test(buffer, allocates_no_memory_for_nothing)
 
 Test(buffer, reserve_allocates_exactly_a_large_size)
 {
-    struct buffer buffer = { 0 };
+    struct buffer buffer = {};
     buffer_append_text(&buffer, "12345");
     buffer_reserve(&buffer, 1000000);
     cr_assert_eq(buffer.capacity, 1000005);
@@ -53,7 +53,7 @@ Test(buffer, reserve_allocates_exactly_a_large_size)
 
 Test(buffer, printf_appends_and_grows_the_buffer)
 {
-    struct buffer buffer = { 0 };
+    struct buffer buffer = {};
     char expected[1200] = "";
     for (int i = 0; i < 100; i++) {
         buffer_printf(&buffer, "%d-%s ", i, "abcdef");
@@ -69,7 +69,7 @@ Test(buffer, printf_writes_what_the_c_library_writes)
 #define VALUES                                                                                     \
     "a%d", INT_MIN, UINT_MAX, LONG_MIN, ULONG_MAX, LLONG_MIN, ULLONG_MAX, (ssize_t) - 1, SIZE_MAX, \
         "", 7, 0.25, 255ul, "b", 0
-    struct buffer buffer = { 0 };
+    struct buffer buffer = {};
     char expected[300];
     snprintf(expected, sizeof(expected), FORMAT, VALUES);
     buffer_printf(&buffer, FORMAT, VALUES);
@@ -82,7 +82,7 @@ Test(buffer, printf_writes_what_the_c_library_writes)
 
 Test(buffer, consume_removes_bytes_from_the_start)
 {
-    struct buffer buffer = { 0 };
+    struct buffer buffer = {};
     buffer_append_text(&buffer, "hello world");
     buffer_consume(&buffer, 6);
     expect_text(&buffer, "world");
@@ -95,7 +95,7 @@ Test(buffer, consume_removes_bytes_from_the_start)
 
 Test(buffer, the_terminating_zero_is_not_counted)
 {
-    struct buffer buffer = { 0 };
+    struct buffer buffer = {};
     buffer_terminate(&buffer);
     cr_assert_str_eq(buffer.data, "");
     for (int i = 0; i < 64; i++)
@@ -108,7 +108,7 @@ Test(buffer, the_terminating_zero_is_not_counted)
 
 Test(buffer, writes_integers_big_endian)
 {
-    struct buffer buffer = { 0 };
+    struct buffer buffer = {};
     buffer_append_u16be(&buffer, 0x0102);
     buffer_append_u32be(&buffer, 0xfffefdfc);
     buffer_append_u64be(&buffer, 0x0102030405060708);

@@ -25,7 +25,7 @@ static double count_between_primaries(const struct cluster *cluster)
 
 static struct traffic count_sent(struct sim *sim)
 {
-    struct traffic sum = { 0 };
+    struct traffic sum = {};
     for (unsigned i = 0; i < sim_options(sim)->nodes; i++) {
         for (unsigned type = 0; type < MESSAGE_TYPES; type++) {
             sum.messages += (double)sim_cluster(sim, i)->sent[type];

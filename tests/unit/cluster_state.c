@@ -80,7 +80,7 @@ Test(cluster_state, a_crash_is_not_detected_early_for_a_replica_without_data)
     sim_kill(sim, 0);
     sim_start(sim, 3);
     sim_run(sim, TIMEOUT / 2);
-    cr_expect_not(all_see_failed(sim, &(unsigned){ 0 }));
+    cr_expect_not(all_see_failed(sim, &(unsigned){}));
     sim_run(sim, 4 * TIMEOUT);
     cr_expect_not(sim_owns_slots(sim, 3));
     sim_free(sim);

@@ -11,7 +11,7 @@ Test(cluster_view, gives_the_replies_of_redis)
     struct error error;
     sim_set_slot(sim, 0, 7, CLUSTER_SETSLOT_MIGRATING, 1, &error);
     struct cluster_view *view = cluster_view_create(sim_cluster(sim, 0), NULL);
-    struct buffer nodes = { 0 }, info = { 0 };
+    struct buffer nodes = {}, info = {};
     struct topology topology;
     cluster_view_render_nodes(view, false, &nodes);
     cr_assert(topology_parse(buffer_bytes(&nodes), &topology, &error), "%s", error.text);

@@ -102,7 +102,7 @@ Test(command_keys, are_found_in_requests_of_all_kinds)
 
 static const char *keys_of_spec(struct key_spec spec, const char *line)
 {
-    const struct key_spec specs[] = { spec, { 0 } };
+    const struct key_spec specs[] = { spec, {} };
     struct command command = { .name = "x", .keys = specs, .first_option = 1 };
     return keys_of(&command, line);
 }

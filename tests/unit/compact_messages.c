@@ -22,7 +22,7 @@ static void free_sent(struct sent *sent)
 /* Takes the node's effects, and returns the last message among them. */
 static struct sent take_sent(struct cluster *cluster)
 {
-    struct sent sent = { 0 };
+    struct sent sent = {};
     struct cluster_effect effect;
     while (cluster_next_effect(cluster, &effect)) {
         if (effect.kind != CLUSTER_EFFECT_SEND)
@@ -46,7 +46,7 @@ static struct sent make_ping(struct sim *sim)
 /* Gives the message to node 1 on the link, and returns its PONG. */
 static struct sent answer(struct sim *sim, uint64_t link, const struct message *message)
 {
-    struct buffer bytes = { 0 };
+    struct buffer bytes = {};
     message_encode(message, &bytes);
     cluster_receive(sim_cluster(sim, 1), link, bytes.data, bytes.len, sim_now(sim));
     buffer_free(&bytes);
@@ -129,7 +129,7 @@ static bool believes_brief(struct sim *sim, const struct message *ping)
 {
     struct cluster_node *node = sim_node_seen_by(sim, 1, 2);
     struct message message = *ping;
-    struct buffer briefs = { 0 };
+    struct buffer briefs = {};
     size_t index = nodes_position_of(&sim_cluster(sim, 1)->nodes, &node->id);
     message_append_brief(&briefs, (struct message_brief){ UINT16_MAX, 1000 });
     message_append_brief(&briefs, (struct message_brief){ (uint16_t)index, 1000 });
@@ -161,7 +161,7 @@ Test(compact_messages, ports_are_swapped_and_damage_is_noticed_in_an_envelope)
 {
     struct sim *sim = create_calm();
     struct sent ping = make_ping(sim);
-    struct buffer content = { 0 };
+    struct buffer content = {};
     struct bytes bytes = buffer_bytes(&ping.wire);
     envelope_swap_ports(ping.wire.data, ping.wire.len);
     cr_assert(envelope_unwrap(&bytes, &content, NULL));
@@ -185,7 +185,7 @@ Test(compact_messages, any_sequence_of_runs_comes_out_of_an_envelope_unchanged)
     static const char *const alphabets[] = { "", "\xff", "0123456789abcdef", "/:`gAF\x01\xfe" };
     static const size_t lengths[] = { 1, 2, 3, 9, 15, 16, 17, 40, 63, 64, 65, 300 };
     for (int round = 0; round < 2000; round++) {
-        struct buffer original = { 0 }, wrapped = { 0 }, content = { 0 };
+        struct buffer original = {}, wrapped = {}, content = {};
         for (int runs = 1 + round % 8; runs > 0; runs--) {
             const char *letters = alphabets[rand() % 4];
             for (size_t left = lengths[rand() % 12]; left > 0; left--)

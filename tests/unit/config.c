@@ -612,7 +612,7 @@ Test(config, every_directive_reads_what_it_writes)
     for (const struct directive *row = config_directives; row->name; row++) {
         struct config_value value;
         directive_default(row, &value);
-        struct buffer line = { 0 };
+        struct buffer line = {};
         row->type->write(row, &value, &line);
         struct config_value now;
         expect_loaded(scratch_copy(line.data ? line.data : "", line.len));
@@ -682,7 +682,7 @@ Test(config, the_annotated_file_has_each_directive_once_with_its_default)
 {
     const char *all = file_read("conf/slotd.conf", NULL);
     cr_assert(all, "run from the root of the sources");
-    unsigned lines[DIRECTIVES_MAX] = { 0 };
+    unsigned lines[DIRECTIVES_MAX] = {};
     bool needs_restart = false; /* as the paragraph says */
     struct bytes rest = bytes_of(all), line;
     while (config_file_next_line(&rest, &line)) {

@@ -21,7 +21,7 @@ static struct error error;
 static bool parse(const char *text)
 {
     address = (struct address){ .ip = "127.0.0.1", .port = 6379 };
-    options = (struct client_options){ 0 };
+    options = (struct client_options){};
     struct bytes nodes;
     struct seeds seeds;
     if (!uri_parse(text, &nodes, &options, &error))
@@ -82,7 +82,7 @@ Test(console_client, several_nodes_are_parsed)
 
 Test(console_client, addresses_are_mapped)
 {
-    struct address_map map = { 0 };
+    struct address_map map = {};
     struct address node = { "10.0.0.1", 6379, 0 }, other = { "10.0.0.1", 6380, 0 };
     cr_assert(address_map_add(
         &map, BYTES("10.0.0.1:6380=old:1,10.0.0.1:6380=b:7001,10.0.0.1=a"), &error));
@@ -104,7 +104,7 @@ Test(console_client, wrong_uris_are_refused)
         "redis://a:%4@h", "redis://a:%@h", "redis://a:%00@h", "redis://h/3", "redis://u:p@h:1:" };
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
         cr_expect_not(parse(wrong[i]), "%s", wrong[i]);
-    struct client_options unused = { 0 };
+    struct client_options unused = {};
     struct bytes nodes;
     struct error why;
     cr_expect_not(uri_parse("redis:/ann:secret@h", &nodes, &unused, &why));
@@ -232,7 +232,7 @@ static bool all_are_answered(void *context)
 Test(console_client, latency_has_no_other_requests)
 {
     struct slow_server server = { .listener = open_listener() };
-    struct measuring measuring = { 0 };
+    struct measuring measuring = {};
     pthread_t thread;
     cr_assert_eq(pthread_create(&thread, NULL, run_slow_server, &server), 0);
 

@@ -18,7 +18,7 @@ static void write_reply(struct buffer *out, const char **at)
         *at += len;
         return;
     }
-    struct buffer items = { 0 };
+    struct buffer items = {};
     int count = 0;
     for (++*at; **at != ']'; count++) {
         write_reply(&items, at);
@@ -33,7 +33,7 @@ static void write_reply(struct buffer *out, const char **at)
 
 static bool read_doc(const char *text, struct command_doc *doc)
 {
-    struct buffer resp = { 0 };
+    struct buffer resp = {};
     redisReader *reader = redisReaderCreate();
     void *reply = NULL;
     write_reply(&resp, &text);
@@ -90,7 +90,7 @@ static void expect_printable(const char *text)
 Test(command_doc, hostile_replies_are_cut)
 {
     struct command_doc doc;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     cr_expect_not(read_doc("[]", &doc));
     cr_expect_not(read_doc("word", &doc));
     cr_expect_not(read_doc("[get word]", &doc));

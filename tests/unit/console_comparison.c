@@ -149,8 +149,8 @@ static void give_long_values(struct model *model, int port, int zeros, int digit
     redisReply pair[] = { { .type = REDIS_REPLY_STRING, .str = name, .len = strlen(name) },
         { .type = REDIS_REPLY_STRING, .str = value, .len = len } };
     redisReply *elements[] = { &pair[0], &pair[1] };
-    struct model_settings polled = { 0 };
-    struct buffer recorded = { 0 };
+    struct model_settings polled = {};
+    struct buffer recorded = {};
     setting_keep(&polled, BYTES("save"), bytes_of(value));
     setting_write_all(&polled, &recorded);
     setting_read_all(&node_at(model, port)->settings, buffer_bytes(&recorded));
@@ -237,7 +237,7 @@ Test(console_comparison, notices_a_gap_in_the_recording)
     } rows[] = { { 0, 2, true }, { 0, 20, true }, { 1, 15, false }, { 15, 20, false } };
     const int64_t begin = 1700000000000;
     struct error error;
-    struct client *client = client_new(&(struct client_options){ 0 }, &error);
+    struct client *client = client_new(&(struct client_options){}, &error);
     struct recording *recording = recording_new(0);
     for (int64_t second = 0; second <= 20; second += second == 2 ? 18 : 1)
         record_poll(recording, begin + second * 1000);

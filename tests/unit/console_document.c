@@ -14,7 +14,7 @@ static const char *take_text(struct buffer *text)
 
 static const char *commands_for(const char *old, const char *new)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     struct document_changes changes = document_compare(BYTES("."), bytes_of(old), bytes_of(new));
     for (size_t i = 0; i < changes.count; i++) {
         const struct document_change *change = &changes.items[i];
@@ -29,7 +29,7 @@ static const char *commands_for(const char *old, const char *new)
 Test(console_document, indenting_and_compacting_change_only_spaces)
 {
     const char *compact = "{\"a, \\\"[\":[1.10,100000000000000000000,{}],\"b\":[]}";
-    struct buffer text = { 0 };
+    struct buffer text = {};
     struct error error;
     document_indent(bytes_of(compact), &text);
     const char *indented = take_text(&text);

@@ -150,7 +150,7 @@ Test(console_figures, lag_is_not_taken_from_the_entry_of_another_replica)
 
 Test(console_figures, info_that_is_cut_says_the_same)
 {
-    struct buffer cut = { 0 };
+    struct buffer cut = {};
     model_build_cut_info(bytes_of(whole_info), &cut);
     cr_assert_lt(cut.len, sizeof whole_info - 100);
     struct model_node *whole = model->nodes[PRIMARY], *same = model->nodes[OTHER],

@@ -841,7 +841,7 @@ Test(console_findings, a_reshard_under_way_is_no_finding)
     fake_cluster_create(model, "0-5460", "10923-16383");
     for (int slot = 10; slot < 30; slot++) {
         int64_t now = 30000 + slot * 1000;
-        struct buffer view = { 0 };
+        struct buffer view = {};
         snprintf(first, sizeof first, "[%d->-%s]", slot, fake_cluster_id(2));
         buffer_printf(&view, "%s 127.0.0.1:7001@17001 myself,master - 0 0 1 connected 0-5460 %s\n",
             fake_cluster_id(0), first);

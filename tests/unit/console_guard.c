@@ -478,7 +478,7 @@ Test(console_guard, a_takeover_past_a_replica_with_more_keys_needs_consent)
             "role:slave\r\nmaster_replid:a\r\nslave_repl_offset:500\r\n"
             "db0:keys=5461,expires=0\r\n");
         if (!watched) {
-            lost->figures = (struct model_figures){ 0 };
+            lost->figures = (struct model_figures){};
             lost->figures_at = 0;
             lost->last_seen = (struct model_last_seen){ .keys = ALL, .replid = "a", .offset = 500 };
         }
@@ -765,7 +765,7 @@ Test(console_guard, no_larger_backlog_lets_a_last_copy_synchronize)
         "master_replid:new\r\nuptime_in_seconds:15\r\nsync_full:9\r\nrepl_backlog_size:"
         "1048576\r\ntotal_system_memory:16000000000\r\n");
     outage_set_replica(model, ALL, "master_replid:old\r\nmaster_link_down_since_seconds:20");
-    primary->earlier[0] = (struct model_figures){ 0 };
+    primary->earlier[0] = (struct model_figures){};
     primary->earlier_at[0] = primary->figures_at - 10000;
     outage_expect_advice(model, "full-syncs-repeat", "run SAVE on 7005");
     cr_expect_not(plan_repair_is_possible(

@@ -11,9 +11,9 @@ static struct model *model;
 static void setup(void)
 {
     struct error error;
-    client = client_new(&(struct client_options){ 0 }, &error);
+    client = client_new(&(struct client_options){}, &error);
     cr_assert_not_null(client, "%s", error.text);
-    model = model_new(client, NULL, 0, &(struct model_options){ 0 });
+    model = model_new(client, NULL, 0, &(struct model_options){});
     fake_cluster_create(model, "0-5460", "10923-16383");
 }
 

@@ -419,7 +419,7 @@ Test(console_last_copy, a_move_is_not_resumed_with_a_replica_that_leads_another_
 {
     struct plan plan;
     struct error error;
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     slot_set_add(&slots, 6000);
     struct plan_reshard_request request = { .to = fake_cluster_find(model, 7001),
         .ranges = &slots };

@@ -18,7 +18,7 @@ static void letter_write(const void *items, int item, struct list_cell *cell)
     snprintf(cell->text, sizeof cell->text, "%c", ((const char *)items)[item]);
 }
 
-static const struct list_column columns[] = { { "letter", 6, .write = letter_write }, { 0 } };
+static const struct list_column columns[] = { { "letter", 6, .write = letter_write }, {} };
 static const struct list_kind kind = { .columns = columns, .id = letter_id, .marks = true };
 static const struct list_kind log_kind = { .columns = columns, .id = letter_id, .keeps_top = true };
 

@@ -466,7 +466,7 @@ static void take_over(const char *info)
 {
     struct model_node *successor = come_back(info);
     model->nodes[fake_cluster_find(model, 7004)]->last_seen = successor->last_seen;
-    successor->last_seen = (struct model_last_seen){ 0 };
+    successor->last_seen = (struct model_last_seen){};
     fake_cluster_say(model, 7004, "run_id:c\r\nrole:slave\r\n");
 }
 
@@ -645,7 +645,7 @@ static void come_back_unseen(const char *info, bool seen_empty)
     primary->last_seen.wall--;
     primary->last_seen.keys = 0;
     if (!seen_empty)
-        primary->last_seen = (struct model_last_seen){ 0 };
+        primary->last_seen = (struct model_last_seen){};
 }
 
 Test(console_lost_keys, the_keys_of_a_primary_that_was_down_are_counted_on_its_replica)

@@ -89,7 +89,7 @@ static void write_cluster_nodes(
 /* The node at `index` of the model replies these lines, and that the cluster is ok. */
 static void reply_at(int index, int viewer, const struct node_line *lines, int count)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     write_cluster_nodes(&text, viewer, lines, count);
     cr_assert(model_build_view(model, index, buffer_bytes(&text), now, unix_now), "%s",
         model->nodes[index]->trouble);
@@ -407,7 +407,7 @@ Test(console_model, letters_are_taken_from_a_console_that_knows_more)
 {
     static const char *const ignored[] = { "3:0=cccccccc,1=bbbbbbbb", "9:5=aaaaaaaa,5=bbbbbbbb",
         "9:5=ffffffff", "9:99999=aaaaaaaa", "99999:5=aaaaaaaa", "9:-1=aaaaaaaa", "9:5=a", "9", "" };
-    struct buffer name = { 0 };
+    struct buffer name = {};
     make_healthy();
     cr_expect_not(probe_letters_are_announced(model));
     for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++) {
@@ -733,7 +733,7 @@ Test(console_model, a_primary_that_becomes_a_replica_changes_its_shard)
 Test(console_model, a_node_outside_the_cluster_stays_until_it_is_dropped)
 {
     static const struct node_id none;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     struct address stranger = { .ip = "127.0.0.1", .port = 7000 };
     make_healthy();
     int index = model_build_add(model, &none, &stranger);
@@ -789,7 +789,7 @@ Test(console_model, a_node_that_has_left_the_cluster_goes)
     merge();
     cr_assert_eq(model->node_count, NODES, "the others still know it");
     for (int i = 1; i < NODES; i++) {
-        struct buffer text = { 0 };
+        struct buffer text = {};
         write_cluster_nodes(&text, i, moved, NODES);
         buffer_consume(&text, strcspn(text.data, "\n") + 1);
         cr_assert(model_build_view(model, index_of(i), buffer_bytes(&text), now, unix_now));
@@ -816,7 +816,7 @@ Test(console_model, two_addresses_of_one_node_make_one_node)
 
 Test(console_model, a_reply_of_another_node_is_refused)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     make_healthy();
     buffer_append_text(&text,
         "eeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeee :7002@17002 myself,master - 0 0 0 "
@@ -1000,7 +1000,7 @@ Test(console_model, a_node_that_reports_its_old_ip_is_known_by_the_new_one)
 {
     make_healthy();
     for (int i = 0; i < NODES; i++) {
-        struct buffer text = { 0 };
+        struct buffer text = {};
         write_cluster_nodes(&text, i, healthy, NODES);
         memcpy(memmem(text.data, text.len, "127.0.0.1:7004", 14),
             i == 3 ? "10.0.0.11" : "10.0.0.22", 9);

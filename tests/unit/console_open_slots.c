@@ -16,7 +16,7 @@ static struct error error;
 static void setup(void)
 {
     model = model_build_new();
-    plan = (struct plan){ 0 };
+    plan = (struct plan){};
 }
 
 static void teardown(void)
@@ -46,7 +46,7 @@ Test(console_open_slots, are_moved_first_by_the_next_reshard)
     cr_assert_eq(plan_slot_count(&plan), 11);
 
     plan_free(&plan);
-    struct slot_set ranges = { { 0 } };
+    struct slot_set ranges = {};
     slot_set_add(&ranges, 3);
     request =
         (struct plan_reshard_request){ .to = node_at(7003), .ranges = &ranges, .replace = true };
@@ -59,7 +59,7 @@ Test(console_open_slots, that_the_target_owns_already_are_not_counted_twice)
     char first[120];
     snprintf(first, sizeof first, "1-5460 [0->-%s]", fake_cluster_id(2));
     fake_cluster_create(model, first, "0 10923-16383");
-    struct slot_set ranges = { { 0 } };
+    struct slot_set ranges = {};
     slot_set_add(&ranges, 0);
     struct plan_reshard_request request = { .to = node_at(7003), .ranges = &ranges };
     cr_assert(plan_reshard(model, &request, &plan, &error), "%s", error.text);
@@ -77,7 +77,7 @@ Test(console_open_slots, arrive_before_they_move_elsewhere)
     fake_cluster_create(model, first, third);
     static const int targets[] = { 7002, 7001 }; /* 7001 is the owner: it gets the slot back */
     for (int i = 0; i < 2; i++) {
-        struct slot_set ranges = { { 0 } };
+        struct slot_set ranges = {};
         slot_set_add(&ranges, 77);
         struct plan_reshard_request request = { .to = node_at(targets[i]), .ranges = &ranges };
         cr_assert(plan_reshard(model, &request, &plan, &error), "%s", error.text);
@@ -93,7 +93,7 @@ Test(console_open_slots, arrive_before_they_move_elsewhere)
 
 static void plan_move(unsigned slot, int to, bool possible)
 {
-    struct slot_set ranges = { { 0 } };
+    struct slot_set ranges = {};
     slot_set_add(&ranges, slot);
     struct plan_reshard_request request = { .to = to, .ranges = &ranges };
     plan_free(&plan);
@@ -209,7 +209,7 @@ static void open_slot_77(void)
 /* Plans to move the slots of 7003 from `first` on, and perhaps slot 77, to 7002. */
 static bool plan_drain(unsigned first, bool with_77)
 {
-    struct slot_set ranges = { { 0 } };
+    struct slot_set ranges = {};
     slot_set_add_range(&ranges, first, SLOT_COUNT - 1);
     if (with_77)
         slot_set_add(&ranges, 77);

@@ -19,7 +19,7 @@ static struct error error;
 static void setup(void)
 {
     model = model_build_new();
-    plan = (struct plan){ 0 };
+    plan = (struct plan){};
 }
 
 static void teardown(void)
@@ -162,7 +162,7 @@ Test(console_plan, reshard_takes_slots_from_all_others_in_proportion)
 Test(console_plan, reshard_does_not_skip_a_slot_that_the_target_has_lost)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
-    struct slot_set ranges = { { 0 } };
+    struct slot_set ranges = {};
     slot_set_add(&ranges, 16000);
     model->slots[16000].denied = true;
     struct plan_reshard_request request = { .to = node_at(7003), .ranges = &ranges };
@@ -173,7 +173,7 @@ Test(console_plan, reshard_does_not_skip_a_slot_that_the_target_has_lost)
 Test(console_plan, reshard_moves_the_given_ranges)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
-    struct slot_set ranges = { { 0 } };
+    struct slot_set ranges = {};
     slot_set_add_range(&ranges, 0, 99);
     slot_set_add_range(&ranges, 16000, 16010); /* the target has these */
     struct plan_reshard_request request = { .to = node_at(7003), .ranges = &ranges };
@@ -188,7 +188,7 @@ Test(console_plan, reshard_moves_the_given_ranges)
 Test(console_plan, reshard_knows_the_keys_of_counted_slots)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
-    struct slot_set ranges = { { 0 } };
+    struct slot_set ranges = {};
     slot_set_add_range(&ranges, 0, 1);
     model->slot_keys[0] = 7;
     model->slot_keys[1] = 0;
@@ -212,7 +212,7 @@ Test(console_plan, reshard_refuses_impossible_requests)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
     int from = node_at(7001);
-    struct slot_set ranges = { { 0 } };
+    struct slot_set ranges = {};
     struct plan_reshard_request request = {
         .from = &from, .from_count = 1, .to = node_at(7002), .slots = 6000
     };

@@ -16,7 +16,7 @@ static struct error error;
 static void setup(void)
 {
     model = model_build_new();
-    plan = (struct plan){ 0 };
+    plan = (struct plan){};
 }
 
 static void teardown(void)

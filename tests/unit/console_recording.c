@@ -90,7 +90,7 @@ Test(recording, an_hour_fits_into_the_limit, LONG_TEST)
 {
     enum { LIMIT = 1 << 20, HOUR = 3600, MANY = 50 };
     struct recording *recording = recording_new(LIMIT);
-    int64_t added[MANY] = { 0 };
+    int64_t added[MANY] = {};
     char text[3000], address[40];
     int kept = 0;
     cr_expect_gt(recording_spacing(recording, MANY), 0);
@@ -170,8 +170,8 @@ Test(recording, damaged_files_do_no_harm)
 
 Test(recording, has_no_password)
 {
-    struct model_settings settings = { 0 }, again = { 0 };
-    struct buffer text = { 0 };
+    struct model_settings settings = {}, again = {};
+    struct buffer text = {};
     setting_keep(&settings, BYTES("save"), BYTES("3600 1 300 100"));
     setting_keep(&settings, BYTES("requirepass"), BYTES("sesame"));
     setting_keep(&settings, BYTES("masterauth"), BYTES(""));

@@ -562,7 +562,7 @@ Test(console_recovery, an_empty_replica_that_is_behind_has_no_copy)
 {
     int primary = fake_cluster_find(model, 7001);
     model->nodes[primary]->figures_at = 0;
-    model->nodes[primary]->figures = (struct model_figures){ 0 };
+    model->nodes[primary]->figures = (struct model_figures){};
     model->nodes[primary]->last_seen =
         (struct model_last_seen){ .wall = 1, .replid = "own", .offset = 9000 };
     fake_cluster_silence(model, 7001);

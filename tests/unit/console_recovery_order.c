@@ -172,7 +172,7 @@ Test(console_recovery_order, a_replica_that_has_failed_to_load_a_sync_keeps_the_
 
 static bool fix_takes_over(unsigned last_accepted)
 {
-    struct slot_set accepted = { { 0 } };
+    struct slot_set accepted = {};
     slot_set_add_range(&accepted, 0, last_accepted);
     return plan_repair_is_possible(model, fake_cluster_finding(model, "slots-not-served"),
         &(struct plan_loss){ &accepted }, NULL);

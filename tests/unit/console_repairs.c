@@ -147,7 +147,7 @@ Test(console_repairs, a_replica_that_cannot_be_queried_may_have_more)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
     int primary = fake_cluster_find(model, 7001), silent = fake_cluster_find(model, 7004);
-    model->nodes[silent]->figures = (struct model_figures){ 0 };
+    model->nodes[silent]->figures = (struct model_figures){};
     model->nodes[silent]->figures_at = 0;
     struct recovery recovery = recovery_find(model, primary, MODEL_NOBODY);
     cr_expect_eq(recovery_find_unread_replica(model, &recovery), silent);
@@ -346,7 +346,7 @@ static void forget(int forgotten, unsigned viewers)
     for (int viewer = 0; viewer < 5; viewer++) {
         int index = fake_cluster_find(model, 7001 + viewer);
         bool knows = (viewers >> viewer & 1) == 0;
-        struct buffer text = { 0 };
+        struct buffer text = {};
         for (int n = 0; n < 5; n++)
             if (knows || n != forgotten)
                 buffer_printf(&text, "%s 127.0.0.1:%d@%d %s%s %s 0 0 %d connected %s\n",
@@ -376,7 +376,7 @@ Test(console_repairs, slots_do_not_return_to_a_primary_that_has_forgotten_its_su
     static const char *const slots[] = { "0-5460", "5461-10922", "10923-16383", "0-5460" };
     fake_cluster_create(model, "0-5460", "10923-16383");
     for (int viewer = 0; viewer < 5; viewer++) {
-        struct buffer text = { 0 };
+        struct buffer text = {};
         for (int n = 0; n < 5; n++)
             if (viewer != 0 || n != 3)
                 buffer_printf(&text, "%s 127.0.0.1:%d@%d %s%s %s 0 0 %d connected %s\n",
@@ -617,7 +617,7 @@ Test(console_repairs, findings_that_come_and_go_count)
 /* No node owns slot 100, and the primaries have been counted. refusal: NULL if it is assigned. */
 static void expect_assignment(const char *refusal)
 {
-    struct plan plan = { 0 };
+    struct plan plan = {};
     struct error error = { "" };
     for (int port = 7001; port <= 7003; port++)
         slot_set_add(&model->nodes[fake_cluster_find(model, port)]->counted, 100);
@@ -666,7 +666,7 @@ Test(console_repairs, keys_in_one_slot_do_not_show_who_had_the_others)
 
 Test(console_repairs, the_slots_of_a_shard_that_is_gone_are_assigned_only_with_consent)
 {
-    struct plan plan = { 0 };
+    struct plan plan = {};
     struct error error = { "" };
     fake_cluster_create(model, "0-5460", "10923-16383");
     fake_cluster_silence(model, 7004);
@@ -799,7 +799,7 @@ Test(console_repairs, slots_move_to_a_node_that_would_evict_only_if_that_is_acce
         { "volatile-lru", 0, false }, { "noeviction", 9, false } };
     struct plan plan;
     struct error error;
-    struct slot_set all = { { 0 } };
+    struct slot_set all = {};
     slot_set_add_range(&all, 0, SLOT_COUNT - 1);
     fake_cluster_create(model, "0-5460", "10923-16383");
     struct model_node *busy = model->nodes[fake_cluster_find(model, 7002)];
@@ -1142,7 +1142,7 @@ Test(console_repairs, a_second_owner_that_has_not_heard_the_claim_meets_nobody)
 {
     struct plan plan;
     struct error error;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     fake_cluster_create(model, "0-5460", "5000-5460 10923-16383");
     for (int n = 0; n < 3; n++)
         buffer_printf(&text, "%s 127.0.0.1:%d@%d %smaster - 0 0 %d connected %s\n",
@@ -1260,7 +1260,7 @@ Test(console_repairs, the_most_common_value_is_not_set_if_it_is_less_safe)
         for (int most_are_safer = 0; most_are_safer <= 1; most_are_safer++) {
             for (size_t i = 0; i < model->node_count; i++) {
                 bool safer = (i != 4) == most_are_safer;
-                model->nodes[i]->settings = (struct model_settings){ 0 };
+                model->nodes[i]->settings = (struct model_settings){};
                 setting_keep(&model->nodes[i]->settings, bytes_of(rows[r].name),
                     bytes_of(safer ? rows[r].safer : rows[r].weaker));
             }
@@ -1303,7 +1303,7 @@ Test(console_repairs, a_common_value_is_not_set_on_a_node_whose_state_conflicts_
         for (int conflicts = 0; conflicts <= 1; conflicts++) {
             for (int port = 7001; port <= 7005; port++) {
                 struct model_node *node = model->nodes[fake_cluster_find(model, port)];
-                node->settings = (struct model_settings){ 0 };
+                node->settings = (struct model_settings){};
                 setting_keep(&node->settings, bytes_of(rows[r].name),
                     bytes_of(port == 7002 ? rows[r].own : rows[r].common));
             }

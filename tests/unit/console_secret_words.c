@@ -36,7 +36,7 @@ Test(console_secret_words, passwords_are_found)
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct words words;
-        struct buffer shown = { 0 };
+        struct buffer shown = {};
         cr_assert(words_split(bytes_of(rows[i].line), &words));
         for (size_t w = 0; w < words.count; w++) {
             struct bytes word =
@@ -77,7 +77,7 @@ Test(console_secret_words, a_command_to_confirm_loses_only_its_passwords)
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct words words;
-        struct buffer shown = { 0 };
+        struct buffer shown = {};
         cr_assert(words_split(bytes_of(rows[i][0]), &words));
         bool any = secret_words_write(words.items, words.count, words_quote, &shown);
         buffer_terminate(&shown);

@@ -140,7 +140,7 @@ Test(dict, scan_finds_all_keys_once_while_others_change)
     for (int i = 0; i < KEYS; i += 2)
         insert_number(&dict, i);
     seen.dict = &dict;
-    bool odd[KEYS] = { 0 };
+    bool odd[KEYS] = {};
     uint64_t position = 0;
     size_t pieces = 0;
     while (position != DICT_SCAN_END) {

@@ -17,8 +17,8 @@ static const char conf[] = ME " 10.0.0.1:1@2 myself,master - 0 0 4 connected 0-1
 static void deliver_ping(
     struct cluster *cluster, const char *sender, const char *primary, uint64_t write_epoch)
 {
-    struct slot_set slots = { 0 };
-    struct buffer bytes = { 0 };
+    struct slot_set slots = {};
+    struct buffer bytes = {};
     slot_set_add_range(&slots, 0, SLOT_COUNT - 1);
     struct message message = { .type = MESSAGE_PING,
         .address = { .port = 1, .bus_port = 2 },

@@ -14,7 +14,7 @@ static void append_counter(void *arg, const char *word, uint64_t count)
 
 static const char *all_counters(void)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     errorstats_each(append_counter, &text);
     const char *copy = scratch_copy(text.data ? text.data : "", text.len);
     buffer_free(&text);

@@ -28,7 +28,7 @@ Test(geo, scores_hashes_and_distances_are_those_of_redis)
         { { 15.087269, 37.502669 }, 3479447370796909, "sqdtr74hyu0" },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        char text[GEO_TEXT_LEN + 1] = { 0 };
+        char text[GEO_TEXT_LEN + 1] = {};
         cr_assert_eq(geo_encode(rows[i].point), rows[i].score);
         geo_text((double)rows[i].score, text);
         cr_assert_str_eq(text, rows[i].text);

@@ -162,7 +162,7 @@ Test(handover, source_and_target_agree_on_the_owner, SHORTENED_TEST, .timeout = 
         struct move moves[MOVES];
         sim_form(sim);
         if (seed % 3 == 0) /* the highest epoch is odd, as after an earlier move */
-            cluster_bump_epoch(sim_cluster(sim, 0), sim_now(sim), &(uint64_t){ 0 });
+            cluster_bump_epoch(sim_cluster(sim, 0), sim_now(sim), &(uint64_t){});
         sim_apply_effects(sim, 0);
         sim_run(sim, 2 * SIM_SYNC_TIME);
         move_begin(sim, &moves[0], 0, 1);
@@ -197,7 +197,7 @@ static struct sim *create_cluster(unsigned primaries)
 /* Node 1 takes the slot from node 0. */
 static enum handover_result take_slot(struct sim *sim, unsigned slot)
 {
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     slot_set_add(&slots, slot);
     slot_set_add(sim_granted(sim), slot);
     enum handover_result result = handover_take(
@@ -336,7 +336,7 @@ Test(handover, replica_that_was_reset_is_no_successor)
     for (int round = 0; round < 2; round++) {
         struct sim *sim = create_cluster(PRIMARIES);
         struct cluster *primary = sim_cluster(sim, 1), *reset = sim_cluster(sim, RESET);
-        struct slot_set slots = { 0 };
+        struct slot_set slots = {};
         reset->myself->shard_id = reset->myself->id; /* as if it had founded the shard */
         cr_assert(cluster_reset(reset, false, sim_now(sim), NULL));
         cr_assert_not(node_id_equal(&reset->myself->shard_id, &reset->myself->id));
@@ -462,7 +462,7 @@ static void outrank_target(struct sim *sim)
         sim_cut(sim, node, 1, node != 1);
     sim_cluster(sim, 0)->current_epoch += 10;
     sim_cluster(sim, 0)->pong_to_all = true;
-    cr_assert(cluster_bump_epoch(sim_cluster(sim, 0), sim_now(sim), &(uint64_t){ 0 }));
+    cr_assert(cluster_bump_epoch(sim_cluster(sim, 0), sim_now(sim), &(uint64_t){}));
     sim_apply_effects(sim, 0);
     sim_run(sim, STEP);
 }
@@ -609,7 +609,7 @@ Test(handover, empty_former_primary_follows_its_successor_after_a_slot_has_left)
 {
     for (uint64_t seed = 1; seed <= 10; seed++) {
         struct sim *sim = sim_create_formed(NODES, PRIMARIES, seed);
-        struct slot_set slots = { 0 };
+        struct slot_set slots = {};
         unsigned successor = PRIMARIES;
         sim_kill(sim, 0);
         sim_lose_data(sim, 0);
@@ -644,7 +644,7 @@ static struct sim *import_with_setslot(void)
 Test(handover, a_slot_may_return_atomically_right_after_setslot)
 {
     struct sim *sim = import_with_setslot();
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     slot_set_add(&slots, 6000);
     cr_assert(handover_grant(
         sim_cluster(sim, 0), cluster_my_id(sim_cluster(sim, 1)), &slots, sim_now(sim), NULL));

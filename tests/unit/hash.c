@@ -66,7 +66,7 @@ static void change_one_field(
 
 static void change_randomly(struct hash_limits limits)
 {
-    struct hash hash = hash_create(), other = { 0 };
+    struct hash hash = hash_create(), other = {};
     static struct expected expected, expected_in_other;
     memset(&expected, 0, sizeof(expected));
     const int steps = test_amount(STEPS, STEPS / 5);
@@ -172,7 +172,7 @@ Test(hash, fields_expire_in_time)
 {
     enum { MANY = 3000, TAKEN = 50 };
     static int64_t expiries[MANY]; /* 0: no such field */
-    struct hash hash = hash_create(), other = { 0 };
+    struct hash hash = hash_create(), other = {};
     struct hash_limits limits = { 128, 64 };
     size_t others = 0;
     for (int64_t now = 1; now < test_amount(20000, 4000); now++) {

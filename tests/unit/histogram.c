@@ -9,7 +9,7 @@ static struct histogram_sum sum;
 
 static void sum_up(void)
 {
-    sum = (struct histogram_sum){ 0 };
+    sum = (struct histogram_sum){};
     histogram_sum_add(&sum, &histogram);
 }
 

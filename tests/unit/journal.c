@@ -62,13 +62,13 @@ Test(journal, values_of_every_size_are_read_back)
         70000, 200000, 3000000 };
     struct journal *journal = journal_create(0);
     struct journal_reader *reader = journal_reader_open(journal, JOURNAL_NOW, NULL, NULL);
-    struct buffer expected = { 0 }, got = { 0 };
+    struct buffer expected = {}, got = {};
     buffer_append(&expected, JOURNAL_TEXT_SELECT_0, SELECT_LEN);
     for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
         char *value = memory_alloc(sizes[i] + 1);
         memset(value, 'a' + (int)i, sizes[i]);
         struct bytes argv[] = { BYTES("SET"), BYTES("key"), { value, sizes[i] } };
-        struct buffer raw = { 0 };
+        struct buffer raw = {};
         journal_append(journal, 0, argv, 3);
         resp_write_command(&raw, argv, 3);
         journal_append_raw(journal, 0, buffer_bytes(&raw));

@@ -25,7 +25,7 @@ Test(journal_reader, memory_is_kept_until_the_slowest_reader_has_read_it)
     struct journal_reader *fast = journal_reader_open(journal, JOURNAL_NOW, NULL, NULL);
     struct journal_reader *slow = journal_reader_open(journal, JOURNAL_NOW, NULL, NULL);
     char text[1000] = { 'x' };
-    struct buffer out = { 0 };
+    struct buffer out = {};
     for (int i = 0; i < 4000; i++) {
         journal_append_raw(journal, JOURNAL_NO_DB, (struct bytes){ text, sizeof text });
         out.len = 0;
@@ -122,7 +122,7 @@ static void *write_all_commands(void *argument)
         if (i % 2 == 0) {
             journal_append(writer->journal, 0, argv, 3);
         } else {
-            struct buffer raw = { 0 };
+            struct buffer raw = {};
             resp_write_command(&raw, argv, 3);
             journal_append_raw(writer->journal, 0, buffer_bytes(&raw));
             buffer_free(&raw);
@@ -190,7 +190,7 @@ static bool read_chunk(struct reading *reading, struct buffer *data)
 static void *read_all_commands(void *argument)
 {
     struct reading *reading = argument;
-    struct buffer data = { 0 };
+    struct buffer data = {};
     struct resp_reader in = { .authenticated = true };
     while (reading->failure == NULL && reading->commands < WRITERS * COMMANDS) {
         if (!read_chunk(reading, &data))
@@ -245,7 +245,7 @@ static void *open_and_close_readers(void *argument)
 {
     struct reading *reading = argument;
     for (int i = 0; i < 300; i++) {
-        struct buffer out = { 0 };
+        struct buffer out = {};
         struct journal_reader *reader =
             journal_reader_open(reading->journal, JOURNAL_NOW, wakeup_signal, &reading->fd);
         (void)journal_reader_wait(reader);

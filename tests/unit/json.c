@@ -17,7 +17,7 @@ static struct json parse(const char *text)
 
 static const char *text_of(struct json value)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     json_write_buffer(&text, value);
     const char *copy = scratch_printf("%.*s", (int)text.len, text.data);
     buffer_free(&text);
@@ -27,7 +27,7 @@ static const char *text_of(struct json value)
 /* start, `count` times `middle`, end. */
 static const char *repeat(const char *start, const char *middle, int count, const char *end)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     for (int i = 0; i < count; i++)
         buffer_append_text(&text, middle);
     const char *copy = scratch_printf("%s%.*s%s", start, (int)text.len, text.data, end);

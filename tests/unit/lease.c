@@ -53,8 +53,8 @@ static struct replica create(void)
 
 static void receive(struct replica *replica, uint64_t link, struct message message)
 {
-    struct slot_set slots = { 0 };
-    struct buffer bytes = { 0 };
+    struct slot_set slots = {};
+    struct buffer bytes = {};
     bool is_primary = link == replica->from_primary;
     slot_set_add_range(&slots, is_primary ? 0 : 8001, is_primary ? 8000 : SLOT_COUNT - 1);
     node_id_parse(is_primary ? BYTES(PRIMARY) : BYTES(VOTER), &message.sender);
@@ -176,8 +176,8 @@ struct primary {
 /* opinion: the flags that the sender gives the primary in its gossip; 0: it says nothing of it */
 static void send(struct primary *primary, int port, enum message_type type, uint16_t opinion)
 {
-    struct slot_set slots = { 0 };
-    struct buffer bytes = { 0 };
+    struct slot_set slots = {};
+    struct buffer bytes = {};
     struct message_gossip gossip = { .address = { .ip = "10.0.0.1", .port = 1, .bus_port = 1 },
         .flags = opinion };
     struct message message = { .type = type,

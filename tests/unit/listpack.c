@@ -74,7 +74,7 @@ static struct bytes random_element(unsigned *seed, char *memory)
 
 Test(listpack, random_changes_give_the_same_as_a_plain_array)
 {
-    struct expected expected = { 0 };
+    struct expected expected = {};
     struct listpack *pack = listpack_create();
     char *memory = memory_alloc(20000);
     unsigned seed = 7;

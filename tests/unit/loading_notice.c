@@ -28,7 +28,7 @@ static int count_wait(const char *id, struct trouble trouble)
     node_id_parse(bytes_of(id), &loading.id);
     int seconds = 0;
     for (; seconds < LOAD_S && !cluster_is_ok(cluster); seconds++) {
-        struct buffer message = { 0 };
+        struct buffer message = {};
         seconds += seconds == LOAD_S / 2 ? trouble.standstill : 0;
         loading.bytes = (uint64_t)(trouble.crash > 0 ? seconds % trouble.crash : seconds);
         message_encode_loading(&loading, &message);
@@ -43,7 +43,7 @@ static int count_wait(const char *id, struct trouble trouble)
 
 Test(loading_notice, the_wait_lasts_while_the_load_progresses)
 {
-    cr_expect_eq(count_wait(REPLICA, (struct trouble){ 0 }), LOAD_S);
+    cr_expect_eq(count_wait(REPLICA, (struct trouble){}), LOAD_S);
 }
 
 Test(loading_notice, a_stalled_load_is_awaited_for_a_node_timeout)
@@ -67,6 +67,6 @@ Test(loading_notice, a_load_that_keeps_crashing_is_awaited_for_a_minute)
 Test(loading_notice, only_another_node_of_the_shard_is_awaited)
 {
     const char *stranger = "3333333333333333333333333333333333333333";
-    cr_expect_lt(count_wait(PRIMARY, (struct trouble){ 0 }), NODE_TIMEOUT_S + 5);
-    cr_expect_lt(count_wait(stranger, (struct trouble){ 0 }), NODE_TIMEOUT_S + 5);
+    cr_expect_lt(count_wait(PRIMARY, (struct trouble){}), NODE_TIMEOUT_S + 5);
+    cr_expect_lt(count_wait(stranger, (struct trouble){}), NODE_TIMEOUT_S + 5);
 }

@@ -106,7 +106,7 @@ Test(lost_data, promotion_at_offset_0_is_no_sign_of_a_file)
 {
     question.is_elected = true;
     question.current_ms = INT64_MAX;
-    struct lost_data_processes restarted = { 0 };
+    struct lost_data_processes restarted = {};
     cr_expect_eq(
         judge_with(restarted, "master_replid2:" OTHER "\r\nsecond_repl_offset:1"), LOST_DATA_SOME);
 }
@@ -141,7 +141,7 @@ Test(lost_data, elected_primary_with_an_older_file_stays_if_a_sibling_may_have_m
 Test(lost_data, provisional_data_of_another_origin_lacks_everything)
 {
     static const char info[] = PROVISIONAL "uptime_in_seconds:20\r\nchanges_since_load:1";
-    struct lost_data_processes restarted = { 0 };
+    struct lost_data_processes restarted = {};
     cr_expect_eq(judge_with(restarted, info), LOST_DATA_SERVES);
     question.is_elected = true;
     cr_expect_eq(judge_with(restarted, info), LOST_DATA_SERVES);
@@ -156,7 +156,7 @@ Test(lost_data, flush_counts_only_if_it_is_newer_than_the_replica)
 {
 #define FILE_OF "loaded_from:rdb\r\nserver_time_usec:100000000\r\nloaded_flush_time:"
     struct lost_data_processes running = { .followed = "old", .followed_ms = 90000 },
-                               restarted = { 0 };
+                               restarted = {};
     question.current_ms -= 10000;
     cr_expect_eq(judge_with(running, FILE_OF "90000"), LOST_DATA_SOME);
     cr_expect_eq(judge_with(running, FILE_OF "90001"), LOST_DATA_LATE);

@@ -28,7 +28,7 @@ static const struct script_host host = { .tick = tick };
 /* The result in a plain Lua. */
 static struct buffer run_plain(lua_State *L, const char *code)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     cr_assert_eq(luaL_loadbuffer(L, code, strlen(code), "@user_script"), 0);
     cr_assert_eq(lua_pcall(L, 0, 1, 0), 0, "%s: %s", code, lua_tostring(L, -1));
     struct bytes result = vm_text_at(L, -1);
@@ -44,7 +44,7 @@ static struct buffer run_script(struct vm *vm, const char *code)
     struct script_run run = { .script.name = "sha", .host = &host, .protocol = 2 };
     struct error error;
     bool counted;
-    struct buffer text = { 0 };
+    struct buffer text = {};
     cr_assert(vm_compile(vm, bytes_of(code), "@user_script", &error), "%s", error.text);
     cr_assert(vm_call(vm, &run, 0, &reply, &counted), "%s", code);
     const char *start = memchr(reply.bytes.data, '\n', reply.bytes.len);

@@ -62,7 +62,7 @@ static void append_hex(struct buffer *out, const char *hex)
 
 static struct slot_set captured_slots(void)
 {
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     slot_set_add_range(&slots, 0, 99);
     slot_set_add(&slots, 16383);
     return slots;
@@ -72,7 +72,7 @@ static struct buffer captured_bytes(const char *name)
 {
     static const char zeroes[TAIL_AT - BITMAP_AT - SLOT_BITMAP_SIZE];
     struct slot_set slots = captured_slots();
-    struct buffer out = { 0 };
+    struct buffer out = {};
     for (size_t i = 0; i < CAPTURED; i++) {
         if (strcmp(captured[i].name, name) != 0)
             continue;
@@ -152,7 +152,7 @@ Test(message, of_redis_are_decoded)
 Test(message, of_redis_are_encoded_to_the_same_bytes)
 {
     for (size_t i = 0; i < CAPTURED; i++) {
-        struct buffer bytes = captured_bytes(captured[i].name), again = { 0 };
+        struct buffer bytes = captured_bytes(captured[i].name), again = {};
         struct message message;
         struct message_gossip gossip[1];
         decode(&bytes, &message);
@@ -202,10 +202,10 @@ Test(message, of_a_wrong_length_for_their_type_are_refused)
         { MESSAGE_UPDATE, 8 + 40 + 2048 },
         { MESSAGE_MFSTART, 0 },
     };
-    struct slot_set slots = captured_slots(), owned = { 0 };
+    struct slot_set slots = captured_slots(), owned = {};
     slot_set_add(&owned, 7);
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct buffer bytes = { 0 };
+        struct buffer bytes = {};
         struct message message = message_of(cases[i].type, &slots), read;
         message.node_slots = &owned;
         message.node_epoch = 99;
@@ -229,7 +229,7 @@ Test(message, of_a_wrong_length_for_their_type_are_refused)
 
 Test(message, only_published_messages_may_have_a_light_header)
 {
-    struct buffer bytes = { 0 };
+    struct buffer bytes = {};
     struct message message;
     buffer_append(&bytes, "RCmb", 4);
     buffer_append_u32be(&bytes, 16 + 8 + 3);
@@ -300,7 +300,7 @@ Test(message, with_false_counts_or_lengths_are_refused)
         cr_assert(is_refused(&bytes), "cut to %zu", bytes.len);
         if (bytes.len < MESSAGE_HEADER_SIZE)
             continue;
-        struct buffer shorter = { 0 };
+        struct buffer shorter = {};
         buffer_append(&shorter, bytes.data, bytes.len);
         put32(&shorter, 4, shorter.len);
         cr_assert(is_refused(&shorter), "cut to %zu, with the right length", shorter.len);
@@ -337,9 +337,9 @@ static void append_extension(struct buffer *bytes, unsigned type, const char *da
 
 Test(message, extensions_of_redis_7_2_and_valkey_are_read_and_others_skipped)
 {
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     struct message message = message_of(MESSAGE_PONG, &slots), read;
-    struct buffer bytes = { 0 };
+    struct buffer bytes = {};
     char forgotten[48];
     message_encode(&message, &bytes);
     memset(forgotten, 'c', 40);
@@ -365,12 +365,12 @@ Test(message, extensions_of_redis_7_2_and_valkey_are_read_and_others_skipped)
 
 Test(message, host_name_and_shard_are_read_back)
 {
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     struct node_id shard = { "eeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeee" };
     static const char *const names[] = { "a", "seven-b", "eight-by", "node-1.example.org" };
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         struct message message = message_of(MESSAGE_PING, &slots), read;
-        struct buffer bytes = { 0 };
+        struct buffer bytes = {};
         message.hostname = names[i];
         message.shard_id = &shard;
         message_encode(&message, &bytes);
@@ -388,7 +388,7 @@ Test(message, with_a_light_header_are_read_back)
         .light = true,
         .channel = BYTES("channel"),
         .payload = BYTES("payload") };
-    struct buffer out = { 0 };
+    struct buffer out = {};
     message_encode(&message, &out);
     cr_assert_eq(out.len, MESSAGE_LIGHT_HEADER_SIZE + 8 + 14);
     size_t len;

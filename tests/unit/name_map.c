@@ -16,7 +16,7 @@ static struct bytes name_of(size_t number)
 
 Test(name_map, names_that_arrive_in_descending_order_are_sorted)
 {
-    struct name_map map = { 0 };
+    struct name_map map = {};
     size_t wrong = 0;
     for (size_t i = NAMES; i-- > 0;)
         name_map_add(&map, name_of(i), &values[i]);
@@ -39,8 +39,8 @@ Test(name_map, names_that_arrive_in_descending_order_are_sorted)
 
 Test(name_map, names_are_any_bytes)
 {
-    struct name_map map = { 0 };
-    const struct bytes sorted[] = { { 0 }, BYTES("a"), BYTES("a\0"), BYTES("\xff") };
+    struct name_map map = {};
+    const struct bytes sorted[] = { {}, BYTES("a"), BYTES("a\0"), BYTES("\xff") };
     for (size_t i = 4; i-- > 0;) {
         cr_assert_null(name_map_find(&map, sorted[i]));
         cr_assert(bytes_equal(name_map_add(&map, sorted[i], &values[i]), sorted[i]));

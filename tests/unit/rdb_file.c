@@ -20,7 +20,7 @@ Test(rdb_file, has_its_name_only_when_it_is_complete)
     struct rdb_file file;
     struct rdb_writer writer;
     struct error error = { "" };
-    struct rdb_preamble preamble = { 0 };
+    struct rdb_preamble preamble = {};
     cr_assert(rdb_file_create(&file, path_in_folder("dump.rdb"), &error), "%s", error.text);
     rdb_writer_init(
         &writer, &(struct rdb_writer_options){ .sink = rdb_file_sink(&file), .checksum = true });

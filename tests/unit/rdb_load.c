@@ -14,7 +14,7 @@ static struct buffer write_rdb(const struct rdb_key *keys, size_t count, unsigne
 {
     struct rdb_writer writer;
     rdb_writer_init(&writer, &(struct rdb_writer_options){ .checksum = true });
-    rdb_write_preamble(&writer, &(struct rdb_preamble){ 0 });
+    rdb_write_preamble(&writer, &(struct rdb_preamble){});
     rdb_write_database(&writer, database);
     rdb_write_sizes(&writer, UINT64_MAX / 2, 0); /* a wrong hint does no harm */
     for (size_t i = 0; i < count; i++) {
@@ -23,7 +23,7 @@ static struct buffer write_rdb(const struct rdb_key *keys, size_t count, unsigne
     }
     rdb_write_end(&writer, NULL);
     struct buffer bytes = writer.pending;
-    writer.pending = (struct buffer){ 0 };
+    writer.pending = (struct buffer){};
     rdb_writer_free(&writer);
     return bytes;
 }
@@ -64,7 +64,7 @@ Test(rdb_load, refuses_duplicate_keys_unknown_databases_and_modules)
 {
     struct rdb_key keys[] = { { BYTES("a"), -1, -1, -1, 0 }, { BYTES("a"), -1, -1, -1, 0 } };
     struct rdb_load_result result;
-    struct rdb_load_options options = { 0 };
+    struct rdb_load_options options = {};
     struct error error = { "" };
     struct buffer rdb = write_rdb(keys, 2, 0);
     cr_expect(!load_rdb(&rdb, &options, &result, &error));
@@ -103,7 +103,7 @@ Test(rdb_load, skips_collections_without_members)
     struct rdb_load_result result;
     struct error error = { "" };
     rdb_writer_init(&writer, &(struct rdb_writer_options){ .checksum = true });
-    rdb_write_preamble(&writer, &(struct rdb_preamble){ 0 });
+    rdb_write_preamble(&writer, &(struct rdb_preamble){});
     for (size_t i = 0; i < EMPTY; i++) {
         key.type = rows[i].type;
         rdb_write_key(&writer, &key);
@@ -118,8 +118,8 @@ Test(rdb_load, skips_collections_without_members)
     for (size_t i = 0; i < sizeof(stream) / sizeof(stream[0]); i++)
         rdb_write_length(&writer, stream[i]);
     rdb_write_end(&writer, NULL);
-    cr_assert(load_rdb(&writer.pending, &(struct rdb_load_options){ 0 }, &result, &error), "%s",
-        error.text);
+    cr_assert(
+        load_rdb(&writer.pending, &(struct rdb_load_options){}, &result, &error), "%s", error.text);
     cr_expect_eq(result.empty, EMPTY);
     cr_expect_eq(result.keys, 1);
     rdb_writer_free(&writer);
@@ -137,7 +137,7 @@ Test(rdb_load, finds_a_key_that_was_read_long_ago)
         keys[i] = (struct rdb_key){ { name, len }, RDB_NO_EXPIRY, -1, -1, 0 };
     }
     struct rdb_load_result result;
-    struct rdb_load_options options = { 0 };
+    struct rdb_load_options options = {};
     struct error error = { "" };
     struct buffer rdb = write_rdb(keys, KEYS, 1);
     cr_expect(!load_rdb(&rdb, &options, &result, &error));
@@ -166,7 +166,7 @@ Test(rdb_load, loads_strings_of_all_lengths)
     char *text = memory_alloc(40000);
     memset(text, 'x', 40000);
     rdb_writer_init(&writer, &(struct rdb_writer_options){ .checksum = true });
-    rdb_write_preamble(&writer, &(struct rdb_preamble){ 0 });
+    rdb_write_preamble(&writer, &(struct rdb_preamble){});
     for (int i = 0; i < KEYS; i++) {
         char name[16], number[16];
         struct rdb_key key = { { name, (size_t)snprintf(name, sizeof(name), "key:%d", i) },
@@ -184,7 +184,7 @@ Test(rdb_load, loads_strings_of_all_lengths)
     struct rdb_load_result result;
     rdb_reader_init(
         &reader, &(struct rdb_reader_options){ .memory = buffer_bytes(&writer.pending) });
-    cr_assert(rdb_load(loaded, &reader, &(struct rdb_load_options){ 0 }, &result, NULL));
+    cr_assert(rdb_load(loaded, &reader, &(struct rdb_load_options){}, &result, NULL));
     cr_expect_eq(result.keys, KEYS);
     cr_expect_eq(whole_store_differences(loaded, expected), 0);
     rdb_reader_free(&reader);
@@ -209,7 +209,7 @@ Test(rdb_load, can_be_cancelled)
     struct rdb_writer writer;
     char *big = memory_alloc_zeroed(1, 500000);
     rdb_writer_init(&writer, &(struct rdb_writer_options){ .checksum = true });
-    rdb_write_preamble(&writer, &(struct rdb_preamble){ 0 });
+    rdb_write_preamble(&writer, &(struct rdb_preamble){});
     for (int i = 0; i < 20; i++) {
         char name[8];
         struct rdb_key key = { { name, (size_t)snprintf(name, sizeof(name), "k%d", i) }, -1, -1, -1,

@@ -231,7 +231,7 @@ Test(rdb_read, false_lengths_allocate_no_memory, .init = limit_address_space)
     static const size_t lens[] = { 9, 9, 5, 11, 11, 11 };
     for (size_t i = 0; i < sizeof(heads) / sizeof(heads[0]); i++) {
         for (int part = 0; part < 2; part++) { /* 0: the length of the key, 1: of the value */
-            struct buffer file = { 0 };
+            struct buffer file = {};
             buffer_append(&file, "REDIS0010\x00", 10);
             if (part == 1)
                 buffer_append(&file, "\x01k", 2);
@@ -263,7 +263,7 @@ Test(rdb_read, a_file_with_an_unknown_type_can_still_be_verified)
     *type = 99;
     for (int damaged = 0; damaged < 2; damaged++) {
         struct rdb_reader reader;
-        struct rdb_record record = { 0 };
+        struct rdb_record record = {};
         struct error error = { "" };
         uint64_t crc = htole64(crc64(0, file.data, file.len - sizeof(uint64_t)));
         memcpy(file.data + file.len - sizeof crc, &crc, sizeof crc);

@@ -206,7 +206,7 @@ Test(rdb_write, preamble_and_attributes_of_a_key_are_read_back)
 
 Test(rdb_write, nothing_reaches_the_sink_before_flush_at)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     struct rdb_writer writer;
     char data[4096] = "";
     rdb_writer_init(&writer,

@@ -55,7 +55,7 @@ static uint64_t accept_link(struct receiver *node)
 
 static void receive(struct receiver *node, uint64_t link, const struct message *message)
 {
-    struct buffer bytes = { 0 };
+    struct buffer bytes = {};
     message_encode(message, &bytes);
     cluster_receive(node->cluster, link, bytes.data, bytes.len, node->now);
     buffer_free(&bytes);
@@ -65,7 +65,7 @@ static void receive(struct receiver *node, uint64_t link, const struct message *
 static void receive_full_message(
     struct receiver *node, uint64_t link, enum message_type type, const char *sender)
 {
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     struct message message = { .type = type,
         .current_epoch = 2,
         .config_epoch = 2,
@@ -166,7 +166,7 @@ Test(receive, light_messages_are_delivered_while_the_sender_is_a_member)
 static void give_ping(struct sim *sim, unsigned at, unsigned from, struct message *message)
 {
     static const struct slot_set none;
-    struct buffer bytes = { 0 };
+    struct buffer bytes = {};
     struct cluster *cluster = sim_cluster(sim, at);
     message->type = MESSAGE_PING;
     message->sender = *cluster_my_id(sim_cluster(sim, from));
@@ -197,7 +197,7 @@ Test(receive, a_replica_does_not_get_the_epoch_of_its_primary)
 Test(receive, the_last_slot_of_a_primary_goes_to_its_new_primary)
 {
     struct sim *sim = sim_create_formed(4, 3, 26);
-    struct slot_set slots = { { 0 } };
+    struct slot_set slots = {};
     uint64_t epoch = sim_node_seen_by(sim, 2, 1)->config_epoch;
     unsigned slot = SLOT_COUNT / 3 - 1; /* of node 0 */
     slot_set_add(&slots, slot);
@@ -232,7 +232,7 @@ Test(receive, only_a_message_about_slots_brings_the_epoch_of_its_sender)
 {
     struct receiver node = create();
     uint64_t link = accept_link(&node);
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     struct message message = { .type = MESSAGE_AUTH_ACK,
         .current_epoch = 9,
         .config_epoch = 9,

@@ -22,7 +22,7 @@ TestSuite(reply, .init = begin, .fini = end);
 /* Compares what the client would get, with the blobs in their places. */
 static void expect_reply(const char *expected)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     size_t at = 0;
     for (size_t i = 0; i < reply.blob_count; i++) {
         buffer_append(&out, reply.bytes.data + at, reply.blobs[i].at - at);
@@ -158,7 +158,7 @@ static void append_expected(struct buffer *out, char fill)
 Test(reply, deferred_headers_move_the_blobs_behind_them)
 {
     struct blob *a = blob_of('a'), *b = blob_of('b');
-    struct buffer expected = { 0 };
+    struct buffer expected = {};
     reply_bulk_blob(&reply, a);
     struct reply_mark mark = reply_deferred(&reply);
     reply_bulk_blob(&reply, b);
@@ -206,7 +206,7 @@ Test(reply, deferred_headers_come_after_a_message)
 Test(reply, sent_bytes_and_blobs_are_forgotten)
 {
     struct blob *a = blob_of('a'), *b = blob_of('b');
-    struct buffer expected = { 0 };
+    struct buffer expected = {};
     reply_simple(&reply, "one");
     reply_bulk_blob(&reply, a);
     size_t out = reply.bytes.len; /* with the line end after the blob */

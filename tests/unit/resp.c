@@ -25,7 +25,7 @@ static void append_request(
 /* What a server would understand of it, with "..." for a request that is not whole. */
 static struct buffer read_all(struct resp_reader reader, struct bytes text, size_t piece)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     if (resp_chunks_read(&reader, text, piece, append_request, &out) > 0)
         buffer_append_text(&out, "...");
     resp_reader_free(&reader);
@@ -98,7 +98,7 @@ static const struct row rows[] = {
 Test(resp, requests_are_read_in_chunks_of_any_size)
 {
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        expect_requests((struct resp_reader){ 0 }, rows[i].text, rows[i].expected);
+        expect_requests((struct resp_reader){}, rows[i].text, rows[i].expected);
 }
 
 Test(resp, limits_are_lower_before_authentication)
@@ -124,11 +124,11 @@ Test(resp, the_caller_sets_the_limit_of_an_argument)
 /* `start` and then digits up to `len` bytes after it. */
 static void expect_line(const char *start, char fill, size_t len, const char *expected)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     buffer_append_text(&text, start);
     for (size_t i = 0; i < len; i++)
         buffer_append_char(&text, fill);
-    struct buffer out = read_all((struct resp_reader){ 0 }, buffer_bytes(&text), 1000);
+    struct buffer out = read_all((struct resp_reader){}, buffer_bytes(&text), 1000);
     cr_assert(bytes_equal(buffer_bytes(&out), bytes_of(expected)), "%s %zu: %.*s", start, len,
         (int)out.len, out.data);
     buffer_free(&out);
@@ -148,8 +148,8 @@ Test(resp, lines_without_an_end_are_bounded)
 
 Test(resp, announced_arguments_allocate_no_memory)
 {
-    struct resp_reader reader = { 0 };
-    struct buffer text = { 0 };
+    struct resp_reader reader = {};
+    struct buffer text = {};
     size_t consumed;
     buffer_append_text(&text, "*2147483647\r\n$1\r\nx\r\n");
     cr_assert_eq(resp_read(&reader, text.data, text.len, &consumed), RESP_MORE);
@@ -162,13 +162,13 @@ Test(resp, a_million_arguments_are_read_once)
 {
     enum { PIECE = 16 * 1024 };
     const int count = test_amount(1000000, 50000);
-    struct buffer text = { 0 };
+    struct buffer text = {};
     resp_write_array(&text, (size_t)count);
     for (int i = 0; i < count; i++) {
         char value[16];
         resp_write_bulk(&text, (struct bytes){ value, (size_t)sprintf(value, "v%d", i) });
     }
-    struct resp_reader reader = { 0 };
+    struct resp_reader reader = {};
     size_t len = 0, consumed, calls = 0;
     enum resp_status status = RESP_MORE;
     while (status == RESP_MORE && len < text.len) {
@@ -196,7 +196,7 @@ Test(resp, a_million_arguments_are_read_once)
 
 Test(resp, tells_how_many_bytes_of_an_argument_are_missing)
 {
-    struct resp_reader reader = { 0 };
+    struct resp_reader reader = {};
     static const char text[] = "*2\r\n$3\r\nGET\r\n$1000\r\nabc";
     size_t len = sizeof(text) - 1, consumed;
     cr_assert_eq(resp_reader_missing(&reader, 0), 1);
@@ -209,7 +209,7 @@ Test(resp, tells_how_many_bytes_of_an_argument_are_missing)
 
 Test(resp, estimates_the_length_of_a_request_from_its_first_arguments)
 {
-    struct resp_reader reader = { 0 };
+    struct resp_reader reader = {};
     static const char text[] = "*1001\r\n$3\r\nDEL\r\n$3\r\nabc\r\n";
     size_t len = sizeof(text) - 1, consumed;
     cr_assert_eq(resp_read(&reader, text, len, &consumed), RESP_MORE);
@@ -220,7 +220,7 @@ Test(resp, estimates_the_length_of_a_request_from_its_first_arguments)
 
 Test(resp, starts_again_after_an_error)
 {
-    struct resp_reader reader = { 0 };
+    struct resp_reader reader = {};
     size_t consumed;
     static const char bad[] = "*2\r\n$4\r\nECHO\r\nx\r\n";
     cr_assert_eq(resp_read(&reader, bad, sizeof(bad) - 1, &consumed), RESP_ERROR);
@@ -244,9 +244,9 @@ Test(resp, commands_that_were_written_are_read_back)
             size_t from = (size_t)random() % sizeof(data);
             argv[i] = (struct bytes){ data + from, (size_t)random() % (sizeof(data) - from) };
         }
-        struct buffer text = { 0 };
+        struct buffer text = {};
         resp_write_command(&text, argv, argc);
-        struct resp_reader reader = { 0 };
+        struct resp_reader reader = {};
         cr_assert_eq(resp_read(&reader, text.data, text.len, &consumed), RESP_OK);
         cr_assert_eq(consumed, text.len);
         cr_assert_eq(reader.argc, argc);
@@ -259,7 +259,7 @@ Test(resp, commands_that_were_written_are_read_back)
 
 Test(resp, commands_are_written_as_arrays)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     struct bytes argv[] = { BYTES("GET"), BYTES("a\r\n\0"), BYTES("") };
     resp_write_command(&out, argv, 3);
     cr_assert(

@@ -6,7 +6,7 @@ Test(saved_state, is_restored_after_a_restart)
 {
     struct sim *sim = sim_create_formed(5, 3, 23);
     struct error error;
-    struct buffer before = { 0 }, after = { 0 };
+    struct buffer before = {}, after = {};
     sim_set_slot(sim, 0, 7, CLUSTER_SETSLOT_MIGRATING, 1, &error);
     sim_set_slot(sim, 0, 16000, CLUSTER_SETSLOT_IMPORTING, 2, &error);
     saved_state_write(sim_cluster(sim, 0), &before);

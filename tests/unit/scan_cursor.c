@@ -98,7 +98,7 @@ Test(scan_cursor, patterns_with_a_hash_tag_need_only_one_slot)
 
 Test(scan_cursor, routed_cursors_hash_to_their_slots_and_keep_positions_at_their_origin)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     struct scan_cursor cursor;
     for (uint32_t slot = 0; slot < SLOT_COUNT; slot++) {
         text.len = 0;

@@ -16,7 +16,7 @@ static struct bytes member_of(char *text, int number)
 static void insert_seek_and_remove(bool descending)
 {
     enum { COUNT = 100000 };
-    struct score_tree tree = { 0 };
+    struct score_tree tree = {};
     static struct dict_item *items[COUNT];
     struct score_tree_cursor cursor;
     for (int i = 0; i < COUNT; i++) {

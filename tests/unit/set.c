@@ -59,7 +59,7 @@ static void change_randomly(
     int integers, size_t intset_max, size_t listpack_max, enum encoding at_end)
 {
     struct set_limits limits = { intset_max, listpack_max, 64 };
-    struct set set = set_create(), other = { 0 };
+    struct set set = set_create(), other = {};
     struct expected expected = { .count = 0 }, expected_in_other = expected;
     for (int step = 0; step < STEPS; step++) {
         if (step % 501 == 0) {
@@ -95,12 +95,12 @@ Test(set, sets_may_share_their_members)
     char text[32];
     for (int i = 0; i < MEMBERS; i++) {
         struct set_member member = member_named(i, 0, text);
-        set_add(&from, &member, &(struct set_limits){ 0 });
+        set_add(&from, &member, &(struct set_limits){});
     }
     struct set_iterator iterator = set_iterate(&from);
     struct set_member member;
     while (set_next(&iterator, &member))
-        cr_assert(set_add(&to, &member, &(struct set_limits){ 0 }));
+        cr_assert(set_add(&to, &member, &(struct set_limits){}));
     for (int i = 0; i < MEMBERS; i += 2) {
         member = member_named(i, 0, text);
         cr_assert(set_remove(&from, &member));

@@ -19,7 +19,7 @@ Test(sha1, gives_the_digests_of_the_standard)
         cr_expect_str_eq(hex, rows[i].digest);
     }
     char thousand[1000]; /* the text is a million times "a" */
-    struct buffer all = { 0 };
+    struct buffer all = {};
     memset(thousand, 'a', sizeof(thousand));
     for (int i = 0; i < 1000; i++)
         buffer_append(&all, thousand, sizeof(thousand));

@@ -98,7 +98,7 @@ Test(slot, only_ascending_ranges_are_parsed)
 
 Test(slot_set, has_the_slots_that_were_added)
 {
-    struct slot_set set = { 0 };
+    struct slot_set set = {};
     cr_assert(slot_set_is_empty(&set));
     slot_set_add(&set, 9);
     cr_assert_eq(set.bits[1], 2, "the bit order of the bus");
@@ -118,7 +118,7 @@ Test(slot_set, add_range_adds_exactly_the_range)
     enum { ENDS = sizeof(ends) / sizeof(ends[0]) };
     for (size_t i = 0; i < ENDS; i++) {
         for (size_t j = i; j < ENDS; j++) {
-            struct slot_set set = { 0 };
+            struct slot_set set = {};
             slot_set_add_range(&set, ends[i], ends[j]);
             for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
                 cr_assert_eq(slot_set_has(&set, slot), slot >= ends[i] && slot <= ends[j],
@@ -139,7 +139,7 @@ static void expect_ranges(const struct slot_set *set, const char *expected)
 
 Test(slot_set, sets_are_combined)
 {
-    struct slot_set one = { 0 }, other = { 0 };
+    struct slot_set one = {}, other = {};
     cr_expect_eq(slot_set_median(&one), -1);
     slot_set_add_range(&one, 5, 100);
     slot_set_add_range(&other, 99, SLOT_COUNT - 1);
@@ -158,7 +158,7 @@ Test(slot_set, sets_are_combined)
 
 Test(slot_set, next_range_finds_all_ranges)
 {
-    struct slot_set set = { 0 };
+    struct slot_set set = {};
     expect_ranges(&set, "");
     slot_set_add_range(&set, 0, SLOT_COUNT - 1);
     expect_ranges(&set, "0-16383 ");

@@ -98,7 +98,7 @@ Test(slot_lock, all_threads_hear_that_it_is_held_for_long)
 {
     for (int round = 0; round < 100; round++) {
         pthread_t threads[THREADS];
-        struct waiter waiters[THREADS] = { 0 };
+        struct waiter waiters[THREADS] = {};
         struct timespec limit = { .tv_sec = time(NULL) + 10 };
         slot_lock_acquire(&lock);
         for (int i = 0; i < THREADS; i++)

@@ -116,7 +116,7 @@ Test(slot_queue, scripts_wait_for_those_who_asked_earlier)
 Test(slot_queue, no_script_begins_before_those_who_need_all_slots)
 {
     struct slot *slots[] = { &a };
-    struct slot_waiter all = { 0 }, script = WAITER, other = WAITER;
+    struct slot_waiter all = {}, script = WAITER, other = WAITER;
     hold_long(&b);
     slot_queue_join(&all, &slot_queue_all);
     cr_assert(slot_queue_must_wait(&script, slots, 1));
@@ -204,7 +204,7 @@ Test(slot_queue, threads_wait_in_the_queue)
 /* KEYS waits like this. If it were woken at once, its worker would try it again without a pause. */
 Test(slot_queue, who_needs_all_slots_sleeps_until_a_script_without_keys_has_ended)
 {
-    struct running_script script = { 0 };
+    struct running_script script = {};
     struct slot_waiter waiter = WAITER;
     busy_script_enter(&script);
     slot_queue_join(&waiter, &slot_queue_all);
@@ -229,7 +229,7 @@ Test(slot_queue, stopping_all_turns_waits_for_suspended_commands)
 {
     pthread_t thread;
     struct turn_runner *runner = turn_runner_create();
-    struct slot_waiter waiter = { 0 };
+    struct slot_waiter waiter = {};
     turn_begin(runner);
     hold_long(&a);
     turn_suspend_command();

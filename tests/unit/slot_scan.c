@@ -49,7 +49,7 @@ static void scan_while_changing(int stay, bool grow, size_t enough)
     static int found[KEYS];
     struct store *store = shared_store();
     struct slot *slot = store_slot(store, 0, 5);
-    struct slot_scan scan = { 0 };
+    struct slot_scan scan = {};
     memset(found, 0, sizeof(found));
     for (int i = 0; i < (grow ? stay : KEYS); i++)
         add_key(store, slot, i);
@@ -96,7 +96,7 @@ Test(slot_scan, finds_each_key_once_in_an_unchanged_table)
 Test(slot_scan, of_an_empty_slot_ends_at_once)
 {
     struct store *store = shared_store();
-    struct slot_scan scan = { 0 };
+    struct slot_scan scan = {};
     cr_assert_eq(slot_scan_piece(store, store_slot(store, 0, 0), 0, 10, &scan), TABLE_SCAN_END);
     cr_assert_eq(scan.count, 0);
     slot_scan_free(&scan);

@@ -123,7 +123,7 @@ Test(snapshot, of_one_very_large_slot_while_it_changes)
 
 static void flush_all(void)
 {
-    static _Thread_local struct turn_runner *runner;
+    static thread_local struct turn_runner *runner;
     if (!runner)
         runner = turn_runner_create();
     turn_begin(runner);

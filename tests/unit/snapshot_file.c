@@ -55,7 +55,7 @@ Test(snapshot_file, has_the_data_and_the_replication_position)
     const char *path = scratch_path("dump.rdb");
     struct rdb_reader reader;
     struct rdb_load_result result;
-    struct buffer aux = { 0 };
+    struct buffer aux = {};
     struct error error = { "" };
     snapshot_setup_fill(1000);
     struct outcome outcome = save_snapshot(path);

@@ -39,7 +39,7 @@ Test(snapshot_queue, carries_the_rdb_file_between_eof_marks)
     };
     struct snapshot_queue *queue = snapshot_queue_create(&options);
     struct memory_target file;
-    struct buffer got = { 0 };
+    struct buffer got = {};
     struct bytes bytes;
     snapshot_setup_fill(snapshot_setup_many());
     snapshot_writers_start(1);

@@ -32,7 +32,7 @@ static void send_to_all(struct socket_ring *ring)
 {
     struct socket_operation operations[PAIRS];
     struct iovec views[PAIRS][2];
-    char texts[PAIRS][2] = { { 0 } };
+    char texts[PAIRS][2] = {};
     for (int i = 0; i < PAIRS; i++) {
         texts[i][0] = (char)('0' + i);
         views[i][0] = (struct iovec){ "some text ", 10 };

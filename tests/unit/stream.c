@@ -163,7 +163,7 @@ Test(stream, damaged_listpacks_are_refused_or_can_be_read)
 
 static void expect_pending(const struct stream_group *group, const int *owner)
 {
-    size_t count = 0, of_consumer[3] = { 0 };
+    size_t count = 0, of_consumer[3] = {};
     for (int i = 0; i < PENDING_MAX; i++) {
         const struct stream_pending *pending =
             idmap_find(&group->pending, (struct stream_id){ (uint64_t)i, 0 });

@@ -12,8 +12,8 @@ static uint64_t hash_of(uint64_t number)
 Test(top_keys, frequent_keys_are_found_among_many_rare_ones_even_if_they_come_late)
 {
     enum { ROUNDS = 40000 };
-    struct top_keys tables[2] = { 0 };
-    struct top_keys_list list = { 0 };
+    struct top_keys tables[2] = {};
+    struct top_keys_list list = {};
     for (uint64_t i = 0; i < ROUNDS; i++) {
         struct top_keys *table = &tables[i / 100 % 2];
         top_keys_add(table, hash_of(10 + i), BYTES("rare"), 10);
@@ -39,8 +39,8 @@ Test(top_keys, frequent_keys_are_found_among_many_rare_ones_even_if_they_come_la
 Test(top_keys, long_names_are_cut)
 {
     char name[2 * TOP_KEYS_NAME_MAX] = "";
-    struct top_keys table = { 0 };
-    struct top_keys_list list = { 0 };
+    struct top_keys table = {};
+    struct top_keys_list list = {};
     top_keys_add(&table, 0, (struct bytes){ name, sizeof(name) }, 1);
     top_keys_collect(&list, &table);
     cr_expect(list.count == 1 && list.items[0].name_len == TOP_KEYS_NAME_MAX);

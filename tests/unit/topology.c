@@ -28,7 +28,7 @@ static void parse(struct topology *topology, const char *text)
 static void expect_round_trip(const char *text, bool with_aux, const char *expected)
 {
     struct topology topology;
-    struct buffer out = { 0 };
+    struct buffer out = {};
     parse(&topology, text);
     for (size_t i = 0; i < topology.count; i++)
         topology_write_node(&out, &topology.nodes[i], with_aux);
@@ -112,7 +112,7 @@ Test(topology, of_nodes_conf_has_epochs_and_aux_fields)
 
 Test(topology, flags_have_the_names_of_the_wire)
 {
-    struct buffer out = { 0 };
+    struct buffer out = {};
     topology_write_flags(&out, 0);
     buffer_append_char(&out, ' ');
     topology_write_flags(&out, NODE_MEET | NODE_EXTENSIONS | NODE_LIGHT_HEADER | NODE_MIGRATE_TO);
@@ -187,7 +187,7 @@ static void append_nodes(struct buffer *text, int count)
 
 Test(topology, of_too_many_nodes_is_refused)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     struct topology topology;
     struct error error = { "" };
     append_nodes(&text, 16384);
@@ -202,7 +202,7 @@ Test(topology, of_too_many_nodes_is_refused)
 
 Test(topology, of_too_many_moves_is_refused)
 {
-    struct buffer text = { 0 };
+    struct buffer text = {};
     struct topology topology;
     struct error error = { "" };
     buffer_append_text(&text, GOOD);

@@ -316,9 +316,9 @@ static struct journal_reader *reader;
 static const char *journaled(void)
 {
     static char text[1024];
-    struct buffer bytes = { 0 };
+    struct buffer bytes = {};
     journal_text_read(reader, &bytes);
-    struct resp_reader requests = { 0 };
+    struct resp_reader requests = {};
     size_t used;
     text[0] = '\0';
     for (size_t at = 0; at < bytes.len; at += used) {

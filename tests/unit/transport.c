@@ -47,7 +47,7 @@ static void open_sockets(void)
 static void open_pair(void)
 {
     struct error error = { "" };
-    struct buffer ticket = { 0 };
+    struct buffer ticket = {};
     enum transport_progress a = TRANSPORT_WANTS_READ, b = a;
     open_sockets();
     for (int i = 0; i < 20; i++) {
@@ -96,7 +96,7 @@ Test(transport, behaves_like_a_socket)
         data[i] = (char)pick_below(256);
     load("");
     open_pair();
-    struct buffer in = { 0 };
+    struct buffer in = {};
     size_t written = 0, refused = 0;
     /* Reads only when poll says so, and writes only what was not counted. */
     while (written < sizeof(data) || is_readable(&far)) {
@@ -119,7 +119,7 @@ Test(transport, behaves_like_a_socket)
 
 Test(transport, reports_an_end_that_came_with_the_last_bytes)
 {
-    struct buffer in = { 0 };
+    struct buffer in = {};
     load("");
     open_pair();
     int kept = dup(near.fd); /* so that only close_notify tells */
@@ -147,7 +147,7 @@ static void *write_rounds(void *arg)
 
 Test(transport, one_thread_reads_while_another_writes)
 {
-    struct buffer there = { 0 }, back = { 0 };
+    struct buffer there = {}, back = {};
     pthread_t writer;
     load("");
     open_pair();
@@ -186,7 +186,7 @@ static void fuzz_records(const char *protocols)
     load(protocols);
     int failures = 0;
     for (int round = 0; round < test_amount(40, 8); round++) {
-        struct buffer in = { 0 };
+        struct buffer in = {};
         open_pair();
         transport_write(&far, BYTES("SET a 1\r\n"));
         transport_write(&far, BYTES("SET b 2\r\n"));

@@ -157,7 +157,7 @@ static void *wait_for_slot(void *slot)
  * progress. */
 Test(turn, nobody_insists_while_a_turn_waits_for_a_script)
 {
-    struct slot_lock slot = { 0 };
+    struct slot_lock slot = {};
     pthread_t thread;
     slot_lock_acquire(&slot);
     slot_lock_hold_long(&slot);

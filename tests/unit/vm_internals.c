@@ -87,7 +87,7 @@ Test(vm_internals, compiling_neither_hastens_nor_prevents_a_collection)
 Test(vm_internals, the_garbage_of_the_parser_does_not_accumulate)
 {
     struct vm *vm = vm_create(VM_EVAL);
-    struct buffer text = { 0 };
+    struct buffer text = {};
     for (int i = 0; i < 200; i++) {
         text.len = 0;
         buffer_append_text(&text, "return {");

@@ -63,7 +63,7 @@ static struct request good(const char *candidate, uint64_t epoch)
 
 static void receive(struct voter *voter, const struct message *message)
 {
-    struct buffer bytes = { 0 };
+    struct buffer bytes = {};
     message_encode(message, &bytes);
     uint64_t link = cluster_link_accepted(voter->cluster, "10.0.0.9", "10.0.0.1", voter->now);
     cluster_receive(voter->cluster, link, bytes.data, bytes.len, voter->now);
@@ -73,7 +73,7 @@ static void receive(struct voter *voter, const struct message *message)
 /* Whether the node answers with its vote, which must be on the disk before it is sent. */
 static bool gets_vote(struct voter *voter, struct request request)
 {
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     struct cluster_effect effect;
     slot_set_add_range(&slots, 100, 16000);
     slot_set_add(&slots, request.slot);
@@ -108,7 +108,7 @@ Test(vote, a_replica_of_a_failed_primary_gets_it)
     struct voter voter = create();
     cr_assert(gets_vote(&voter, good(REPLICA, 6)));
     cr_assert_eq(voter.cluster->last_vote_epoch, 6);
-    struct buffer text = { 0 };
+    struct buffer text = {};
     saved_state_write(voter.cluster, &text);
     cr_assert_not_null(memmem(text.data, text.len, "currentEpoch 6 lastVoteEpoch 6", 30));
     buffer_free(&text);
@@ -266,7 +266,7 @@ Test(vote, only_votes_of_primaries_count_and_each_once)
 static void receive_pong_from(struct voter *voter, const char *id, const char *primary,
     uint64_t current_epoch, uint64_t config_epoch)
 {
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     slot_set_add_range(&slots, 100, 16000);
     struct message message = { .type = MESSAGE_PONG,
         .current_epoch = current_epoch,
@@ -330,7 +330,7 @@ Test(vote, a_replica_leaves_time_for_a_better_sibling_that_is_heard_late)
     cluster_link_connected(voter.cluster, voter.links[1], voter.now);
     for (; voter.now < START + 1400; voter.now += CLUSTER_TICK)
         cluster_tick(voter.cluster, voter.now);
-    struct slot_set slots = { 0 };
+    struct slot_set slots = {};
     struct message pong = { .type = MESSAGE_PONG, .slots = &slots, .offset = 10 };
     node_id_parse(BYTES(REPLICA), &pong.sender);
     node_id_parse(BYTES(FAILED), &pong.primary);

@@ -24,7 +24,7 @@ static void tick(
 
 Test(wakeup_delay, a_worker_sleeps_only_under_high_load)
 {
-    struct wakeup_delay delay = { 0 };
+    struct wakeup_delay delay = {};
     tick(&delay, 50, 5, MANY, MANY_READS);
     cr_assert_eq(delay.sleep_ns, 0);
     cr_assert_eq(sched_getscheduler(0), SCHED_OTHER);
@@ -40,7 +40,7 @@ Test(wakeup_delay, a_worker_sleeps_only_under_high_load)
 
 Test(wakeup_delay, is_longer_if_threads_wait_for_processors)
 {
-    struct wakeup_delay delay = { 0 };
+    struct wakeup_delay delay = {};
     tick(&delay, 30, 10, MANY, MANY_READS / 4);
     cr_assert_eq(delay.sleep_ns, 400000);
     tick(&delay, 30, 2, MANY, MANY_READS / 4);
@@ -51,7 +51,7 @@ Test(wakeup_delay, is_longer_if_threads_wait_for_processors)
 
 Test(wakeup_delay, is_0_for_few_connections_or_few_requests)
 {
-    struct wakeup_delay delay = { 0 };
+    struct wakeup_delay delay = {};
     tick(&delay, 90, 0, 2, MANY_READS);
     cr_assert_eq(delay.sleep_ns, 0);
     tick(&delay, 90, 0, MANY, 100);
@@ -61,7 +61,7 @@ Test(wakeup_delay, is_0_for_few_connections_or_few_requests)
 
 Test(wakeup_delay, waits_for_half_of_the_clients_at_most)
 {
-    struct wakeup_delay delay = { 0 };
+    struct wakeup_delay delay = {};
     tick(&delay, 30, 30, 16, MANY_READS);
     cr_assert_eq(delay.enough, 8);
     tick(&delay, 30, 30, 1000, MANY_READS);
@@ -85,7 +85,7 @@ Test(wakeup_delay, follows_only_a_turn_that_found_few_clients)
 
 Test(wakeup_delay, the_running_time_comes_from_the_kernel)
 {
-    struct wakeup_delay delay = { 0 };
+    struct wakeup_delay delay = {};
     wakeup_delay_tick(&delay, MANY, 0);
     struct wakeup_delay_times before = delay.last;
     while (clock_monotonic_us() * 1000 - before.now_ns < 20000000)
@@ -97,8 +97,8 @@ Test(wakeup_delay, the_running_time_comes_from_the_kernel)
 
 Test(wakeup_delay, a_scheduling_policy_set_by_the_user_is_kept)
 {
-    struct wakeup_delay delay = { 0 };
-    cr_assert_eq(sched_setscheduler(0, SCHED_IDLE, &(struct sched_param){ 0 }), 0);
+    struct wakeup_delay delay = {};
+    cr_assert_eq(sched_setscheduler(0, SCHED_IDLE, &(struct sched_param){}), 0);
     tick(&delay, 90, 0, MANY, MANY_READS);
     cr_assert_gt(delay.sleep_ns, 0);
     cr_assert_eq(sched_getscheduler(0), SCHED_IDLE);

@@ -56,7 +56,7 @@ Test(words, with_unbalanced_quotes_are_refused)
 
 Test(words, are_as_many_as_there_are)
 {
-    struct buffer line = { 0 };
+    struct buffer line = {};
     for (int i = 0; i < 10000; i++)
         buffer_printf(&line, "w%d ", i);
     struct words words;
@@ -86,7 +86,7 @@ Test(words, are_quoted_only_where_needed)
         { BYTES("\n\r\t\b\a\v\0\x7f"), "\"\\n\\r\\t\\b\\a\\x0b\\x00\\x7f\"" },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        struct buffer out = { 0 };
+        struct buffer out = {};
         words_quote(&out, rows[i].word);
         cr_assert(bytes_equal(buffer_bytes(&out), bytes_of(rows[i].quoted)), "row %zu: %.*s", i,
             (int)out.len, out.data);
@@ -102,7 +102,7 @@ Test(words, that_were_quoted_are_read_back)
         struct bytes word = { data, (size_t)random() % sizeof(data) };
         for (size_t i = 0; i < word.len; i++)
             data[i] = (char)(random() % 4 != 0 ? random() : "\"'\\ x0n#"[random() % 8]);
-        struct buffer line = { 0 };
+        struct buffer line = {};
         for (int i = 0; i < 2; i++) {
             words_quote(&line, word);
             buffer_append_char(&line, ' ');

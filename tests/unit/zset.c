@@ -145,7 +145,7 @@ Test(zset, random_changes_give_the_same_as_a_plain_array)
 {
     enum { CLONES = 4 };
     static struct expected expected, expected_clones[CLONES];
-    struct zset zset = zset_create_large(), clones[CLONES] = { 0 };
+    struct zset zset = zset_create_large(), clones[CLONES] = {};
     srand(5);
     for (int i = 0; i < MEMBERS; i++)
         expected.scores[i] = NAN;
