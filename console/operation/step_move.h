@@ -84,6 +84,8 @@ struct moving_slot {
     int64_t viewed_at;   /* when its view was requested; wall clock, which runs during a suspend */
     unsigned old_views;  /* that have arrived too late */
     bool awaits_roles;   /* step_move_slot_take is called when the roles are known */
+    bool is_stable;      /* in the source's last view, the slot was its own and no longer open */
+    unsigned reopenings; /* how often the slot was opened again because of that */
     unsigned keys_found; /* how often the source still had keys when the slot was closed */
     int awaited;         /* the node that step_gossip_await is waiting for */
     int64_t taken_at;    /* client_now() when that wait began */
@@ -412,8 +414,8 @@ bool step_move_replicas_missed(const struct moving_slot *slot);
 bool step_roles_are_known(struct operation *operation);
 /* The failure of a move whose source has forgotten its target. */
 struct error step_roles_describe_forgotten(const struct operation *operation);
-/* Looks for a takeover in the view of any node, and sets roles.replaced. */
-void step_roles_check_view(struct operation *operation, const struct model_view *view);
+/* Looks for a takeover or a forgotten target in the view of `node`, and sets roles.replaced. */
+void step_roles_check_view(struct operation *operation, int node, const struct model_view *view);
 /* Fails the step if this end has a replica, and another run ID than in the plan. Its slots must
  * stay, so that the replica can still take over with them. */
 void step_roles_check_run_id(struct operation *operation, int node, struct bytes run_id);

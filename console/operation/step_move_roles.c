@@ -12,9 +12,9 @@
  * redirects clients to the keys that leave.
  *
  * The other end of the move has heard of a failover. So both ends are asked before keys are sent
- * and before a slot gets its new owner, unless their last replies are recent. The target is always
- * asked immediately before it takes a slot, because that is the step that deletes keys. In an
- * atomic move, both are asked before each batch. */
+ * and before a slot gets its new owner, unless their last replies are recent. Both are always asked
+ * immediately before the target takes a slot, because that is the step that deletes keys, and
+ * before each batch of an atomic move. */
 #include "common/text.h"
 #include "console/client/client.h"
 #include "console/client/reply.h"
@@ -94,12 +94,6 @@ static void step_roles_continue(struct operation *operation)
     step_move_slot_send(operation);
 }
 
-void step_roles_check_view(struct operation *operation, const struct model_view *view)
-{
-    step_roles_check(operation, view, operation->move->source);
-    step_roles_check(operation, view, operation->move->target);
-}
-
 struct error step_roles_describe_forgotten(const struct operation *operation)
 {
     const struct step_move *move = operation->move;
@@ -126,6 +120,14 @@ static void step_roles_check_known(struct operation *operation, const struct mod
     move->failing = move->roles.replaced = true;
 }
 
+void step_roles_check_view(struct operation *operation, int node, const struct model_view *view)
+{
+    step_roles_check(operation, view, operation->move->source);
+    step_roles_check(operation, view, operation->move->target);
+    if (node == operation->move->source)
+        step_roles_check_known(operation, view);
+}
+
 /* If a node doesn't answer, the commands of the move itself fail. */
 static void step_roles_on_nodes(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -134,9 +136,7 @@ static void step_roles_on_nodes(
     struct bytes text;
     struct error wrong;
     if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
-        step_roles_check_view(operation, &view);
-        if (node == operation->move->source)
-            step_roles_check_known(operation, &view);
+        step_roles_check_view(operation, node, &view);
         model_view_free(&view);
     }
     step_roles_answered(operation);

@@ -615,6 +615,8 @@ void step_move_slot_continue(struct moving_slot *slot)
 
 /* --- CLOSE --- */
 
+static const struct bytes cluster_nodes[] = { { "CLUSTER", 7 }, { "NODES", 5 } };
+
 static void step_slot_set_owner(
     struct moving_slot *slot, int node, unsigned tries, step_on_reply *on_reply)
 {
@@ -632,6 +634,27 @@ static void step_slot_on_source_stable(
         step_move_slot_failed(slot, node, "SETSLOT STABLE", error);
 }
 
+static void step_slot_on_dropped(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct moving_slot *slot = context;
+    if (error != NULL && strstr(error, "already unassigned") == NULL)
+        step_log(operation,
+            "warning: %s still claims slot %u, and will delete the keys that clients write there. "
+            "Run CLUSTER DELSLOTS %u on it, which failed: %.200s",
+            step_node_name(operation, node), slot->number, slot->number, error);
+    step_move_slot_failed(
+        slot, node, "SETSLOT NODE", step_roles_describe_forgotten(operation).text);
+}
+
+/* A source that has just forgotten the target would keep serving the slot, and delete its new keys
+ * when the two meet again. Without the claim, it accepts no more writes, and keeps what it has. */
+static void step_slot_drop_claim(struct moving_slot *slot)
+{
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("DELSLOTS"), bytes_of(slot->text) };
+    step_move_slot_ask(slot, slot->operation->move->source, step_slot_on_dropped, argv, 3);
+}
+
 /* Other errors don't matter: the source may have become a replica. */
 static void step_slot_on_released(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
@@ -641,8 +664,7 @@ static void step_slot_on_released(
     if (holds_keys && ++slot->keys_found < CLOSE_TRIES)
         step_slot_fetch_keys(slot);
     else if (error != NULL && (strstr(error, "Unknown node") || strstr(error, "know about node")))
-        step_move_slot_failed(
-            slot, node, "SETSLOT NODE", step_roles_describe_forgotten(operation).text);
+        step_slot_drop_claim(slot);
     else if (holds_keys || step_request_is_busy(error))
         step_move_slot_failed(slot, node, "SETSLOT NODE", error);
     else if (slot->source_imports)
@@ -748,7 +770,7 @@ static void step_slot_on_target_view(
         step_slot_take_later(slot, error != NULL ? error : "unexpected reply to CLUSTER NODES");
         return;
     }
-    step_roles_check_view(operation, &view);
+    step_roles_check_view(operation, node, &view);
     bool is_expected = step_slot_is_expected(slot, &view);
     bool may_cross = step_crossing_must_repeat(operation, &view);
     model_view_free(&view);
@@ -759,6 +781,11 @@ static void step_slot_on_target_view(
             "another program has begun to move the slot to a third node. Run slotctl check");
     else if (!is_expected)
         step_slot_abandon(slot);
+    else if (slot->is_stable && ++slot->reopenings < CLOSE_TRIES)
+        step_slot_open_source(slot);
+    else if (slot->is_stable)
+        step_move_slot_failed(slot, move->source, "the move",
+            "another program keeps closing the slot (SETSLOT STABLE). Run slotctl check");
     else if (may_cross)
         step_move_slot_close(slot);
     else if (client_wall_clock() - slot->viewed_at > VIEW_FRESH_MS &&
@@ -770,7 +797,6 @@ static void step_slot_on_target_view(
 
 void step_move_slot_take(struct moving_slot *slot)
 {
-    static const struct bytes nodes[] = { { "CLUSTER", 7 }, { "NODES", 5 } };
     const struct step_move *move = slot->operation->move;
     if (!step_roles_are_known(slot->operation)) {
         slot->awaits_roles = true;
@@ -780,15 +806,43 @@ void step_move_slot_take(struct moving_slot *slot)
         step_slot_take_later(slot, "it doesn't answer");
     } else {
         slot->viewed_at = client_wall_clock();
-        step_move_slot_ask(slot, move->target, step_slot_on_target_view, nodes, 2);
+        step_move_slot_ask(slot, move->target, step_slot_on_target_view, cluster_nodes, 2);
     }
+}
+
+/* Whether the source, whose view this is, owns the slot and isn't migrating it. */
+static bool step_slot_is_stable(const struct moving_slot *slot, const struct model_view *view)
+{
+    for (size_t i = 0; i < view->move_count; i++)
+        if (view->moves[i].slot == slot->number)
+            return false;
+    struct slot_set own = model_view_slots(view, &model_view_own(view)->id);
+    return slot_set_has(&own, slot->number);
+}
+
+/* After SETSLOT STABLE, CLUSTER FORGET or a restart, the source accepts new keys again. It would
+ * delete them when the target takes the slot. A source that doesn't answer accepts none. */
+static void step_slot_on_source_view(
+    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
+{
+    struct moving_slot *slot = context;
+    struct model_view view;
+    struct bytes text;
+    struct error wrong;
+    slot->is_stable = false;
+    if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
+        step_roles_check_view(operation, node, &view);
+        slot->is_stable = step_slot_is_stable(slot, &view);
+        model_view_free(&view);
+    }
+    if (!slot_set_is_empty(&operation->move->left) || step_last_may_leave(operation, slot))
+        step_move_slot_take(slot);
 }
 
 static void step_slot_on_clear(struct moving_slot *slot)
 {
-    bool is_last = slot_set_is_empty(&slot->operation->move->left);
-    if (!is_last || step_last_may_leave(slot->operation, slot))
-        step_move_slot_take(slot);
+    step_move_slot_ask(
+        slot, slot->operation->move->source, step_slot_on_source_view, cluster_nodes, 2);
 }
 
 void step_move_slot_close(struct moving_slot *slot)

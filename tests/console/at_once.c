@@ -572,6 +572,49 @@ Test(console_at_once, a_move_that_has_waited_yields_to_one_that_has_begun, CASE_
     client_close(rival);
 }
 
+/* Otherwise the source would accept new keys until the end, and then delete them. */
+Test(console_at_once, a_slot_that_was_closed_by_hand_is_opened_again, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(07, 3, 0, "");
+    struct node *source = cluster->nodes[0];
+    const char *output = scratch_path("reshard.out");
+    int status;
+    pid_t pid = start_slow_move(cluster, output);
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 STABLE");
+    int64_t before = node_calls(source, "cluster|setslot");
+    waitpid(pid, &status, 0);
+    cr_expect_eq(status, 0, "%s", file_read(output, NULL));
+    cr_expect_eq(node_calls(source, "cluster|setslot") - before, 2, "MIGRATING and NODE");
+    cr_expect_eq(node_integer(cluster->nodes[1], "DBSIZE"), SLOTCTL_BALLAST);
+}
+
+/* The ACL rule hides the FORGET from slotctl, as if it had come just before the slot was taken. */
+Test(console_at_once, a_source_that_has_forgotten_the_new_owner_stops_serving_the_slot, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(07, 3, 0, "cluster-require-full-coverage no\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *output = scratch_path("reshard.out");
+    int port = node_port(target);
+    for (unsigned slot = 0; slot <= 8; slot++) /* one more than move at a time */
+        slotctl_add_ballast(cluster, slot);
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d reshard --to %d --range 0-8 --yes --rate 8000", port, port));
+    wait_until(LIMIT_MS, node_integer(target, "DBSIZE") > 4000);
+    node_expect(source, "OK", "ACL SETUSER default -cluster|nodes");
+    node_expect(source, "OK", "CLUSTER FORGET %s", node_id(target));
+    waitpid(pid, NULL, 0);
+    cr_expect(strstr(file_read(output, NULL), "has forgotten"), "%s", file_read(output, NULL));
+    int served = 0;
+    for (int key = 0; key < 50000; key++) {
+        if (slot_of_key(bytes_of(scratch_printf("%d", key))) > 8 ||
+            strcmp(node_text(target, "SET %d value", key), "OK") != 0)
+            continue;
+        served++;
+        cr_expect_str_neq(node_text(source, "SET %d value", key), "OK", "both serve key %d", key);
+    }
+    cr_expect_gt(served, 0);
+}
+
 Test(console_at_once, a_slot_that_another_program_has_diverted_is_not_taken, CASE_TEST)
 {
     struct cluster *cluster = cluster_start_mixed(07, 3, 0, "");
