@@ -113,19 +113,24 @@ TEST_LDFLAGS_release = $(if $(TEST_DEBUG),,-Xlinker --strip-debug)
 $(OUT)/obj/tests/%: FLAGS_$(VARIANT) += -O0 $(TEST_FLAGS_$(VARIANT))
 $(OUT)/obj/tests/support/simul%.o $(OUT)/obj/tests/bench/%.o: private FLAGS_$(VARIANT) += -O2
 
-# With an old compiler or without a library, the first error says what to install.
+# Stops make if the compiler is too old. It runs once, and only if something is compiled, so `sudo make install` needs no compiler.
+CC_IS_RECENT = $(shell echo __GNUC__ __clang_major__ | $(CC) -E -P - 2>/dev/null | awk '$$1 >= 16 || $$2 + 0 >= 22')
+CHECK_CC = $(eval CHECK_CC :=)$(if $(CC_IS_RECENT),,\
+	$(error GCC 16 or later is required, but $(CC) is older or missing. To choose another compiler: make CC=/path/to/gcc))
+
+# Without a library, the first error says how to install it.
 HEADERS = stdio.h event2/event.h liburing.h hiredis/hiredis.h ncurses.h jansson.h zlib.h jemalloc/jemalloc.h \
 	liblzf/lzf.h openssl/ssl.h lua5.1/lua.h pcre2.h xxhash.h
 $(OUT)/obj/libraries:
 	@mkdir -p $(@D)
-	@printf '#if __GNUC__ < 16 && __clang_major__ < 22\n#error\n#endif\n' | $(CC) -E - >/dev/null 2>&1 || \
-		{ echo "make: GCC 16 or later is required, but $(CC) is older or missing. To choose another compiler: make CC=gcc-16" >&2; exit 1; }
+	$(CHECK_CC)
 	@printf '#include <%s>\n' $(HEADERS) | $(CC) $(CPPFLAGS) -DPCRE2_CODE_UNIT_WIDTH=8 -E - >/dev/null || \
 		{ echo "make: a library is missing. To install what is needed: tests/tool/deps build" >&2; exit 1; }
 	@touch $@
 
 $(OUT)/obj/%.o: %.c | $(OUT)/obj/libraries
 	@mkdir -p $(@D)
+	$(CHECK_CC)
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 
 # Every test begins with assertion.h and Criterion's headers, so these are precompiled. Where the flags of a test differ, gcc reads
