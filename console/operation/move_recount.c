@@ -315,18 +315,21 @@ static bool move_recount_is_involved(const struct move_recount *recount, int ind
     return false;
 }
 
-/* Redis hides the keys of other nodes' slots that it has loaded from an append-only file. They
- * can't be counted while it imports any slot. */
-static bool move_recount_source_may_hide_keys(const struct move_recount *recount)
+/* Redis hides the keys of slots that it neither owns nor imports. They can't be counted while it
+ * imports any other slot. */
+static bool move_recount_may_hide_keys(const struct move_recount *recount, enum move_end end)
 {
-    int index = move_recount_find(recount, MOVE_SOURCE);
-    const struct model_node *source = index != MODEL_NOBODY ? recount->model->nodes[index] : NULL;
+    int index = move_recount_find(recount, end);
+    const struct model_node *node = index != MODEL_NOBODY ? recount->model->nodes[index] : NULL;
+    if (node == NULL || !model_node_may_hide_keys(node))
+        return false;
+    struct slot_set visible = node->slots;
     bool is_importing = false;
-    for (size_t i = 0; source != NULL && i < source->view.move_count; i++)
-        is_importing |= source->view.moves[i].importing;
-    return is_importing && model_node_may_hide_keys(source) &&
-           source->figures.aof != MODEL_AOF_OFF &&
-           strcmp(source->run_id, recount->record.before[MOVE_SOURCE].run_id) != 0;
+    for (size_t i = 0; i < node->view.move_count; i++) {
+        is_importing |= node->view.moves[i].importing;
+        slot_set_add(&visible, node->view.moves[i].slot);
+    }
+    return is_importing && !slot_set_is_subset(&recount->shortfall.slots, &visible);
 }
 
 /* Whether the missing keys may be in a place that wasn't counted. */
@@ -346,7 +349,8 @@ static bool move_recount_is_incomplete(const struct move_recount *recount)
                 (open_slots_has(model, s) && model->slot_keys[s] != recount->slot_keys[s])))
             return true;
     return recount->reorderings != model->reorderings ||
-           move_recount_source_may_hide_keys(recount) ||
+           move_recount_may_hide_keys(recount, MOVE_SOURCE) ||
+           move_recount_may_hide_keys(recount, MOVE_TARGET) ||
            interrupted_find_lost_target(model).operation != 0;
 }
 

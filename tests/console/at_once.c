@@ -588,6 +588,29 @@ Test(console_at_once, a_slot_that_was_closed_by_hand_is_opened_again, CASE_TEST)
     cr_expect_eq(node_integer(cluster->nodes[1], "DBSIZE"), SLOTCTL_BALLAST);
 }
 
+/* Redis 8.6 hides the keys of the closed slot, and they can't be counted while another is open. */
+Test(console_at_once, keys_of_a_slot_that_was_closed_by_hand_are_not_reported_as_lost, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    int port = node_port(target);
+    pid_t pid = slotctl_start(scratch_path("reshard.out"),
+        scratch_printf("-p %d --move-method keys reshard --to %d --range 0 --yes %s", port, port,
+            slotctl_add_ballast(cluster, 0)));
+    wait_until(LIMIT_MS, node_integer(target, "DBSIZE") > 500);
+    kill(pid, SIGKILL);
+    waitpid(pid, NULL, 0);
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 STABLE");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 STABLE");
+    node_expect(target, "OK", "CLUSTER SETSLOT 1 IMPORTING %s", node_id(source));
+    slotctl("-p %d check", port);
+    cr_expect(!slotctl_printed("are lost"), "%s", slotctl_output);
+    node_expect(target, "OK", "CLUSTER SETSLOT 1 STABLE");
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed("in slots that it doesn't own"), "%s", slotctl_output);
+}
+
 /* The ACL rule hides the FORGET from slotctl, as if it had come just before the slot was taken. */
 Test(console_at_once, a_source_that_has_forgotten_the_new_owner_stops_serving_the_slot, CASE_TEST)
 {
