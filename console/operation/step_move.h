@@ -86,11 +86,13 @@ struct moving_slot {
     bool awaits_roles;   /* step_move_slot_take is called when the roles are known */
     bool is_stable;      /* in the source's last view, the slot was its own and no longer open */
     unsigned reopenings; /* how often the slot was opened again because of that */
-    unsigned keys_found; /* how often the source still had keys when the slot was closed */
-    int awaited;         /* the node that step_gossip_await is waiting for */
-    int64_t taken_at;    /* client_now() when that wait began */
-    unsigned unanswered; /* other primaries that haven't answered yet */
-    struct event *timer; /* calls next */
+    int64_t source_viewed_at;  /* when that view arrived; wall clock */
+    unsigned old_source_views; /* that were outdated when the target's view arrived */
+    unsigned keys_found;       /* how often the source still had keys when the slot was closed */
+    int awaited;               /* the node that step_gossip_await is waiting for */
+    int64_t taken_at;          /* client_now() when that wait began */
+    unsigned unanswered;       /* other primaries that haven't answered yet */
+    struct event *timer;       /* calls next */
     void (*next)(struct moving_slot *slot);
     void (*on_resume)(struct moving_slot *slot); /* called when a pause ends; NULL: nothing waits */
     void (*on_clear)(struct moving_slot *slot);  /* the same for step_crossing_pass */

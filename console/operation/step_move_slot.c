@@ -32,6 +32,7 @@ enum {
     MIGRATE_TRIES = 6,        /* in a row */
     CLOSE_TRIES = 3,          /* how often the source may still have keys when the slot is closed */
     VIEW_FRESH_MS = 1000,     /* an older view of the target is read again before it takes a slot */
+    SOURCE_FRESH_MS = 100,    /* the same for the view of the source */
     MIGRATE_FIXED = 6,        /* its first arguments, which it always has */
 };
 
@@ -786,7 +787,8 @@ static void step_slot_on_target_view(
     else if (slot->is_stable)
         step_move_slot_failed(slot, move->source, "the move",
             "another program keeps closing the slot (SETSLOT STABLE). Run slotctl check");
-    else if (may_cross)
+    else if (may_cross || (client_wall_clock() - slot->source_viewed_at > SOURCE_FRESH_MS &&
+                              ++slot->old_source_views < STEP_TRIES))
         step_move_slot_close(slot);
     else if (client_wall_clock() - slot->viewed_at > VIEW_FRESH_MS &&
              ++slot->old_views < STEP_TRIES)
@@ -830,6 +832,7 @@ static void step_slot_on_source_view(
     struct bytes text;
     struct error wrong;
     slot->is_stable = false;
+    slot->source_viewed_at = client_wall_clock();
     if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
         step_roles_check_view(operation, node, &view);
         slot->is_stable = step_slot_is_stable(slot, &view);
