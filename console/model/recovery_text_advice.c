@@ -1,11 +1,13 @@
 /* The steps that recover a shard, in their order. recovery_text.c describes what its nodes have. */
 #include "console/model/recovery_text.h"
 
+#include "common/heartbeat.h"
 #include "common/memory.h"
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
 #include "console/model/majority.h"
+#include "console/model/shards.h"
 #include "console/model/takeover.h"
 #include <ctype.h>
 #include <stdlib.h>
@@ -52,6 +54,10 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
     struct model_last_seen known = recovery_last_known(node);
     if (node->last_seen.had_surplus || recovery_count_rolled_back(&known, other) > 0)
         return "lacks some of the writes that it had";
+    int64_t branch = recovery_find_branch(other).offset;
+    int64_t beyond = model_shards_offset(model, &node->id) + 1 - branch;
+    if (!node->replica && branch > 0 && beyond > 0 && !heartbeat_may_explain(beyond))
+        return "took over at a lower replication offset, and probably lacks some of its writes";
     if (model_node_has_skipped_writes(other))
         return "has rejected replicated commands";
     if (other->unsynced_by != 0)
@@ -79,8 +85,8 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
     const struct model_node *node = model->nodes[index];
     int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
     struct finding_text text = {
-        "start it again; if keys have been missing since it failed, copy "
-        "its files first, because its primary's data will replace its own"
+        "start it again, but copy its files first: its primary's data will replace them, and "
+        "slotctl can't tell whether they have keys that this data lacks"
     };
     if (node->contact == MODEL_NO_ANSWER || model_node_responds(node))
         return (struct finding_text){ "it is running, so follow the advice of slotctl check" };
@@ -109,8 +115,7 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
     int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
     if (primary == MODEL_NOBODY && !node->replica && node->figures_at == 0) {
         finding_advise(finding,
-            "if it was a primary, and keys have been missing since its failover, first copy its "
-            "files: it deletes its data when it resumes. "
+            "if it was a primary, first copy its files: it deletes its data when it resumes. "
             "To save keys that are only in its memory, block its connections to the other nodes "
             "before it resumes, and run SAVE on it. "
             "Then check its process: %s",
@@ -135,9 +140,7 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
         "%sfirst copy its files: when it resumes, its data will be replaced with that of %s%s%s%s. "
         "To save keys that are only in its memory, block its connections to the other nodes before "
         "it resumes, and run SAVE on it. Then check its process: %s",
-        is_awaited    ? "if it runs slotd, resume it now, so that it can take over. Otherwise, "
-        : why != NULL ? ""
-                      : "if keys have been missing since it stopped answering, ",
+        is_awaited ? "if it runs slotd, resume it now, so that it can take over. Otherwise, " : "",
         finding_node_name(model, primary).text, why != NULL ? ", which " : "",
         why != NULL ? why : "", why != NULL ? recovery_warn_of_takeover(model, node) : "",
         finding_stuck_reasons);

@@ -691,6 +691,28 @@ Test(loss_reports, an_rdb_file_with_lost_keys_is_kept_until_the_loss_is_dismisse
     cr_expect_eq(slotctl("-p %d %s", port, commands[0]), 0, "%s", slotctl_output);
 }
 
+/* slotctl has never seen the old primary, but the other nodes remember its offset. */
+Test(loss_reports, the_files_of_a_primary_with_an_outdated_successor_are_copied, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    cluster = cluster_start(2, 1, "cluster-node-timeout 2000\nappendonly yes\n");
+    struct node *primary = cluster->nodes[0], *other = cluster->nodes[1];
+    struct node *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "{06S}old", 10);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "ACL SETUSER default -psync -sync");
+    node_expect(primary, "1", "CLIENT KILL TYPE replica");
+    cluster_fill(cluster, "{06S}new", 400);
+    const char *offset =
+        scratch_printf("%lld", (long long)node_info_number(primary, "master_repl_offset"));
+    wait_until(20000, strstr(node_text(other, "CLUSTER SHARDS"), offset) &&
+                          strstr(node_text(replica, "CLUSTER SHARDS"), offset));
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, slotctl("-p %d check", node_port(other)) >= 0 &&
+                          slotctl_printed("probably lacks some of its writes"));
+}
+
 /* Redis 7.0 skips HSETEX, but counts it in its offset. */
 Test(loss_reports, a_failover_to_a_replica_that_has_skipped_writes_is_reported, CASE_TEST)
 {
