@@ -316,12 +316,12 @@ static bool move_recount_is_involved(const struct move_recount *recount, int ind
 }
 
 /* Redis hides the keys of slots that it neither owns nor imports. They can't be counted while it
- * imports any other slot. */
+ * imports any other slot. The last view of a lost node may show an import that has long ended. */
 static bool move_recount_may_hide_keys(const struct move_recount *recount, enum move_end end)
 {
     int index = move_recount_find(recount, end);
     const struct model_node *node = index != MODEL_NOBODY ? recount->model->nodes[index] : NULL;
-    if (node == NULL || !model_node_may_hide_keys(node))
+    if (node == NULL || model_node_is_lost(node) || !model_node_may_hide_keys(node))
         return false;
     struct slot_set visible = node->slots;
     bool is_importing = false;

@@ -32,7 +32,7 @@ enum {
     MIGRATE_TRIES = 6,        /* in a row */
     CLOSE_TRIES = 3,          /* how often the source may still have keys when the slot is closed */
     VIEW_FRESH_MS = 1000,     /* an older view of the target is read again before it takes a slot */
-    SOURCE_FRESH_MS = 100,    /* the same for the view of the source */
+    SOURCE_FRESH_MS = 250,    /* the same for the view of the source */
     MIGRATE_FIXED = 6,        /* its first arguments, which it always has */
 };
 
