@@ -204,7 +204,8 @@ Test(console_member_files, the_file_of_an_emptied_source_is_named_if_the_target_
     terminal_wait(terminal, SLOTCTL_LIMIT_MS, "has joined another shard");
     slotctl("%s status", options); /* must not discard the counts */
     node_kill(target);
-    terminal_wait(terminal, 30000, "all slots have moved, but");
+    /* The error differs if the source became a replica before the move had counted its keys. */
+    terminal_wait(terminal, 30000, "ended: 1");
     terminal_end(terminal);
     slotctl("%s --json check", options);
     cr_expect(slotctl_printed(scratch_printf("copy the files of %d", node_port(source))), "%s",
