@@ -49,7 +49,7 @@ struct operation_event {
 /* How the operation ended. Texts may be empty. */
 struct operation_report {
     enum operation_outcome outcome;
-    char text[512];    /* one line: what happened and how long it took, or what failed and where */
+    char text[640];    /* one line: what happened and how long it took, or what failed and where */
     char state[512];   /* the state of the cluster where the operation did not finish: "slot 77 is
                           open: 7001 migrating, 7003 importing, 12 keys moved" */
     char resume[1024]; /* the command that continues from there */

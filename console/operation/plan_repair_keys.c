@@ -38,6 +38,15 @@ struct plan_step *plan_repair_add_give_up(
     int64_t keys = model_node_count_strays(repair->model->nodes[from], step->slots);
     step->keys = keys > 0 ? keys : -1; /* a node whose cluster is down may not have been counted */
     step->bytes = -1;
+    const struct model_node *holder = repair->model->nodes[from];
+    if (keys != 0 && (model_node_may_hide_keys(holder) || model_node_deletes_strays(holder)))
+        plan_note(plan,
+            "warning: once %s has released the slots, a restart or failover of that node can "
+            "delete "
+            "its keys in them. If the repair stops, for example at a key with two values, finish "
+            "it before you restart that node. To be safe, first run SAVE there and copy its RDB "
+            "file",
+            finding_node_name(repair->model, from).text);
     return step;
 }
 

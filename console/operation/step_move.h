@@ -68,7 +68,7 @@ struct moving_slot {
     struct buffer value;    /* owned: of the key that is compared, as the target has it */
     int64_t ttl;            /* the same for its time to live, in milliseconds */
     const struct move_listing *listing; /* with which its contents are being compared */
-    char failure[450];                  /* why the last MIGRATE failed for good */
+    char failure[520];                  /* why the last MIGRATE failed for good */
     bool closed;                        /* the slot failed, but isn't open */
     size_t argc, keys;                  /* of that MIGRATE: arguments, and keys among them */
     unsigned wanted;                    /* keys that were requested for it */
@@ -299,7 +299,7 @@ struct step_move {
     struct slot_set open;             /* failed in the middle */
     unsigned open_keys;               /* keys of these that had moved */
     bool has_uncounted;               /* there may be more */
-    char failure[512];                /* the first failure, and its node */
+    char failure[600];                /* the first failure, and its node */
     int failed_at;
 };
 

@@ -115,11 +115,12 @@ void step_move_end_with_conflicts(struct moving_slot *slot)
 {
     const struct operation *operation = slot->operation;
     const char *select = slot->needs_select ? "SELECT its database, then " : "";
-    char text[sizeof slot->failure], more[40] = "", keep[260] = "", option[48];
+    char text[sizeof slot->failure], more[40] = "", keep[330] = "", option[48];
     step_conflict_write_option(slot, option, sizeof option);
     if (slot->source_imports)
         text_print(keep, sizeof keep,
-            ", although clients use them. To keep them, run CLUSTER SETSLOT %u "
+            ", although clients use them. After a failover, either value may be newer, so compare "
+            "them. To keep those in use, run CLUSTER SETSLOT %u "
             "IMPORTING %s on %s, then %sASKING and DEL for each key",
             slot->number, operation->plan.nodes[operation->move->target].id.text,
             step_node_name(operation, operation->move->source), select);
