@@ -74,10 +74,13 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
 static const char *recovery_warn_of_takeover(
     const struct model *model, const struct model_node *node)
 {
-    return recovery_may_run(model, node, "slotd")
-               ? ". If it takes over instead, newer writes to the current primary will be lost, so "
-                 "run slotctl backup first"
-               : "";
+    if (recovery_may_run(model, node, "slotd"))
+        return ". If it takes over instead, newer writes to the current primary will be lost, so "
+               "run slotctl backup first";
+    if (node->figures_at == 0 && node->last_seen.wall == 0)
+        return ". If it runs slotd, it may take over instead and lose newer writes, so run slotctl "
+               "backup first";
+    return "";
 }
 
 struct finding_text recovery_advise_return(const struct model *model, int index)
@@ -113,13 +116,13 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
 {
     const struct model_node *node = model->nodes[index];
     int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
-    if (primary == MODEL_NOBODY && !node->replica && node->figures_at == 0) {
+    if (primary == MODEL_NOBODY && (node->replica || node->figures_at == 0)) {
         finding_advise(finding,
-            "if it was a primary, first copy its files: it deletes its data when it resumes. "
+            "%sfirst copy its files: it may delete its data when it resumes. "
             "To save keys that are only in its memory, block its connections to the other nodes "
             "before it resumes, and run SAVE on it. "
             "Then check its process: %s",
-            finding_stuck_reasons);
+            node->replica ? "" : "if it was a primary, ", finding_stuck_reasons);
         return;
     }
     if (primary == MODEL_NOBODY || recovery_is_covered(model, index, primary)) {

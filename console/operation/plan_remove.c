@@ -250,6 +250,13 @@ bool plan_remove(
             "warning: %s is running, but is marked as failed, so it won't be reset. Stop it "
             "afterwards",
             plan->nodes[removed].name);
+    else if (model->nodes[node]->contact == MODEL_NO_ANSWER)
+        plan_note(plan,
+            "warning: %s may only be hanging. If the cluster has lost keys, it may still have "
+            "them, "
+            "perhaps only in memory. In that case, copy its files, block its connections to the "
+            "other nodes, and run SAVE on it when it resumes. Don't stop it before that",
+            plan->nodes[removed].name);
     else
         plan_note(plan,
             "if the cluster has lost keys, %s may still have them: copy its files before you start "
