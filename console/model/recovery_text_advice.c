@@ -112,6 +112,18 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
     return text;
 }
 
+const char *recovery_warn_of_hang(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
+    if (node->contact != MODEL_NO_CONNECTION ||
+        (primary != MODEL_NOBODY && recovery_is_covered(model, index, primary)))
+        return "";
+    return "don't kill it if it only hangs or is cut off: to save keys that are only in its "
+           "memory, block its connections to the other nodes, and run SAVE on it. If it has "
+           "stopped: ";
+}
+
 void recovery_advise_on_hang(struct finding *finding, const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];

@@ -250,7 +250,8 @@ bool plan_remove(
             "warning: %s is running, but is marked as failed, so it won't be reset. Stop it "
             "afterwards",
             plan->nodes[removed].name);
-    else if (model->nodes[node]->contact == MODEL_NO_ANSWER)
+    else if (model->nodes[node]->contact == MODEL_NO_ANSWER ||
+             model->nodes[node]->contact == MODEL_NO_CONNECTION)
         plan_note(plan,
             "warning: %s may only be hanging. If the cluster has lost keys, it may still have "
             "them, "

@@ -600,6 +600,15 @@ Test(console_guard, an_append_only_file_may_lack_writes_that_the_replica_has)
     cr_expect(outage_is_backed_up(advice, 7005), "%s", advice);
 }
 
+Test(console_guard, a_replica_that_accepts_no_connections_may_only_hang)
+{
+    outage_set_replica(model, ALL, "master_replid:old");
+    fake_cluster_silence(model, 7005);
+    model->nodes[fake_cluster_find(model, 7005)]->contact = MODEL_NO_CONNECTION;
+    fake_cluster_say(model, 7001, "master_replid:new\r\ndb0:keys=0,expires=0\r\n");
+    outage_expect_advice(model, "node-down", "don't kill it if it only hangs");
+}
+
 Test(console_guard, the_files_of_a_replica_are_copied_if_its_primary_may_lack_its_keys)
 {
     static const char *const info = "master_replid:%s\r\nuptime_in_seconds:%d\r\n"
