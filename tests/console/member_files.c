@@ -206,6 +206,10 @@ Test(console_member_files, the_file_of_an_emptied_source_is_named_if_the_target_
     node_kill(target);
     /* The error differs if the source became a replica before the move had counted its keys. */
     terminal_wait(terminal, 30000, "ended: 1");
+    const char *screen = terminal_screen(terminal);
+    cr_expect(strstr(screen, "all slots have moved, but") ||
+                  strstr(screen, "became unreachable or was demoted"),
+        "%s", screen);
     terminal_end(terminal);
     slotctl("%s --json check", options);
     cr_expect(slotctl_printed(scratch_printf("copy the files of %d", node_port(source))), "%s",
