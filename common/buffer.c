@@ -87,7 +87,7 @@ static void buffer_print_with_libc(struct buffer *buffer, const char *format, va
  * Returns its length there, or 0. */
 static size_t buffer_print_plain(struct buffer *buffer, const char *spec, va_list *args)
 {
-    static_assert(sizeof(size_t) == sizeof(long), "%zu is read as %lu");
+    static_assert(sizeof(size_t) == sizeof(long), "%zu arguments are read as unsigned long");
     char digits[NUMBER_TEXT_MAX];
     size_t longs = spec[0] == 'z' ? 1 : spec[0] != 'l' ? 0 : spec[1] != 'l' ? 1 : 2;
     if (spec[0] == 's') {

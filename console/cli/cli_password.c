@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static_assert(CLIENT_TEXT_MAX == 512, "an error names the limit");
+static_assert(CLIENT_TEXT_MAX == 512, "update the limit in the error message");
 
 /* Returns what is wrong with the first line; NULL: nothing. */
 static const char *cli_password_take_line(FILE *from, char *password, size_t size)

@@ -405,8 +405,9 @@ const struct cli_command up_command = {
         "data in DIR/PORT. Running nodes are left alone, and stopped nodes are restarted with "
         "their data. slotctl refuses to restart a primary without an append-only file if a running "
         "Redis or Valkey replica could lose its keys as a result. The command returns when the "
-        "replicas are in sync. It doesn't compare the files of stopped nodes: after a crash, Redis "
-        "and Valkey can replace files that have more keys than their primary, so copy DIR first.\n"
+        "replicas are in sync. After a crash, copy DIR first: a restarted Redis or Valkey node "
+        "replaces its files with its primary's data, even if they have more keys, and up doesn't "
+        "check for that.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

@@ -7,7 +7,7 @@
 #include "console/model/finding.h"
 #include <stdio.h>
 
-static_assert(MODEL_REPLICAS_MAX <= 64, "a set of members is a uint64_t");
+static_assert(MODEL_REPLICAS_MAX <= 64, "the replicas must fit in a 64-bit mask");
 
 bool listed_replicas_parse(struct bytes info, unsigned number, struct listed_replica *entry)
 {

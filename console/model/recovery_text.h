@@ -40,7 +40,7 @@ struct finding_text recovery_advise_lone_node(const struct model *model);
 /* How to bring back a node without slots that is down. Its data will be replaced by that of its
  * shard's primary, so its files come first unless that primary is likely to have it all. */
 struct finding_text recovery_advise_return(const struct model *model, int index);
-/* What precedes that advice if the node may still have keys in memory, or an empty text.
+/* A warning to put before that advice if the node may still have keys in memory; otherwise "".
  * Connections to a node that hangs time out as soon as clients have filled its listen queue. */
 const char *recovery_warn_of_hang(const struct model *model, int index);
 /* What to do, the safe way first, and what each way loses. `command` makes the replica take

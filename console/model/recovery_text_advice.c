@@ -57,7 +57,8 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
     int64_t branch = recovery_find_branch(other).offset;
     int64_t beyond = model_shards_offset(model, &node->id) + 1 - branch;
     if (!node->replica && branch > 0 && beyond > 0 && !heartbeat_may_explain(beyond))
-        return "took over at a lower replication offset, and probably lacks some of its writes";
+        return "took over at a lower replication offset and probably lacks some of this node's "
+               "writes";
     if (model_node_has_skipped_writes(other))
         return "has rejected replicated commands";
     if (other->unsynced_by != 0)
@@ -78,8 +79,8 @@ static const char *recovery_warn_of_takeover(
         return ". If it takes over instead, newer writes to the current primary will be lost, so "
                "run slotctl backup first";
     if (node->figures_at == 0 && node->last_seen.wall == 0)
-        return ". If it runs slotd, it may take over instead and lose newer writes, so run slotctl "
-               "backup first";
+        return ". If it runs slotd, it may take over instead, and newer writes would be lost, so "
+               "run slotctl backup first";
     return "";
 }
 
@@ -88,8 +89,8 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
     const struct model_node *node = model->nodes[index];
     int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
     struct finding_text text = {
-        "start it again, but copy its files first: its primary's data will replace them, and "
-        "slotctl can't tell whether they have keys that this data lacks"
+        "start it again, but copy its files first: they will be overwritten with its primary's "
+        "data, and they may contain keys that the primary lacks"
     };
     if (node->contact == MODEL_NO_ANSWER || model_node_responds(node))
         return (struct finding_text){ "it is running, so follow the advice of slotctl check" };
@@ -130,7 +131,7 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
     int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
     if (primary == MODEL_NOBODY && (node->replica || node->figures_at == 0)) {
         finding_advise(finding,
-            "%sfirst copy its files: it may delete its data when it resumes. "
+            "%sfirst copy its files, because its data may be replaced when it resumes. "
             "To save keys that are only in its memory, block its connections to the other nodes "
             "before it resumes, and run SAVE on it. "
             "Then check its process: %s",
@@ -155,7 +156,7 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
         "%sfirst copy its files: when it resumes, its data will be replaced with that of %s%s%s%s. "
         "To save keys that are only in its memory, block its connections to the other nodes before "
         "it resumes, and run SAVE on it. Then check its process: %s",
-        is_awaited ? "if it runs slotd, resume it now, so that it can take over. Otherwise, " : "",
+        is_awaited ? "if it runs slotd, resume it now so that it can take over. Otherwise, " : "",
         finding_node_name(model, primary).text, why != NULL ? ", which " : "",
         why != NULL ? why : "", why != NULL ? recovery_warn_of_takeover(model, node) : "",
         finding_stuck_reasons);

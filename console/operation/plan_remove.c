@@ -253,10 +253,9 @@ bool plan_remove(
     else if (model->nodes[node]->contact == MODEL_NO_ANSWER ||
              model->nodes[node]->contact == MODEL_NO_CONNECTION)
         plan_note(plan,
-            "warning: %s may only be hanging. If the cluster has lost keys, it may still have "
-            "them, "
-            "perhaps only in memory. In that case, copy its files, block its connections to the "
-            "other nodes, and run SAVE on it when it resumes. Don't stop it before that",
+            "warning: %s may be hanging rather than down. If the cluster has lost keys, this node "
+            "may still have them, possibly only in memory. In that case, don't stop it until you "
+            "have copied its files, blocked its connections to the other nodes, and run SAVE on it",
             plan->nodes[removed].name);
     else
         plan_note(plan,

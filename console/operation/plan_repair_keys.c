@@ -42,10 +42,9 @@ struct plan_step *plan_repair_add_give_up(
     if (keys != 0 && (model_node_may_hide_keys(holder) || model_node_deletes_strays(holder)))
         plan_note(plan,
             "warning: once %s has released the slots, a restart or failover of that node can "
-            "delete "
-            "its keys in them. If the repair stops, for example at a key with two values, finish "
-            "it before you restart that node. To be safe, first run SAVE there and copy its RDB "
-            "file",
+            "delete the keys that it still has in them. If the repair stops, for example because "
+            "two nodes have different values for a key, finish it before you restart that node. To "
+            "be safe, first run SAVE on it and copy its RDB file",
             finding_node_name(repair->model, from).text);
     return step;
 }

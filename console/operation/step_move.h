@@ -84,10 +84,10 @@ struct moving_slot {
     int64_t viewed_at;   /* when its view was requested; wall clock, which runs during a suspend */
     unsigned old_views;  /* that have arrived too late */
     bool awaits_roles;   /* step_move_slot_take is called when the roles are known */
-    bool is_stable;      /* in the source's last view, the slot was its own and no longer open */
+    bool is_stable;      /* the source last reported that it owns the slot and isn't migrating it */
     unsigned reopenings; /* how often the slot was opened again because of that */
     int64_t source_viewed_at;  /* when that view arrived; wall clock */
-    unsigned old_source_views; /* that were outdated when the target's view arrived */
+    unsigned old_source_views; /* how often that view was too old and was read again */
     unsigned keys_found;       /* how often the source still had keys when the slot was closed */
     int awaited;               /* the node that step_gossip_await is waiting for */
     int64_t taken_at;          /* client_now() when that wait began */

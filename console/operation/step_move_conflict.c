@@ -120,8 +120,8 @@ void step_move_end_with_conflicts(struct moving_slot *slot)
     if (slot->source_imports)
         text_print(keep, sizeof keep,
             ", although clients use them. After a failover, either value may be newer, so compare "
-            "them. To keep those in use, run CLUSTER SETSLOT %u "
-            "IMPORTING %s on %s, then %sASKING and DEL for each key",
+            "them. To keep the current values, run CLUSTER SETSLOT %u IMPORTING %s on %s, then "
+            "%sASKING and DEL for each key",
             slot->number, operation->plan.nodes[operation->move->target].id.text,
             step_node_name(operation, operation->move->source), select);
     else

@@ -641,8 +641,8 @@ static void step_slot_on_dropped(
     struct moving_slot *slot = context;
     if (error != NULL && strstr(error, "already unassigned") == NULL)
         step_log(operation,
-            "warning: %s still claims slot %u, and will delete the keys that clients write there. "
-            "Run CLUSTER DELSLOTS %u on it, which failed: %.200s",
+            "warning: %s still claims slot %u, so keys that clients write to that slot will be "
+            "lost. Run CLUSTER DELSLOTS %u on that node; slotctl's attempt failed: %.200s",
             step_node_name(operation, node), slot->number, slot->number, error);
     step_move_slot_failed(
         slot, node, "SETSLOT NODE", step_roles_describe_forgotten(operation).text);
@@ -786,7 +786,8 @@ static void step_slot_on_target_view(
         step_slot_open_source(slot);
     else if (slot->is_stable)
         step_move_slot_failed(slot, move->source, "the move",
-            "another program keeps closing the slot (SETSLOT STABLE). Run slotctl check");
+            "another program keeps closing the slot with CLUSTER SETSLOT STABLE. Run slotctl "
+            "check");
     else if (may_cross || (client_wall_clock() - slot->source_viewed_at > SOURCE_FRESH_MS &&
                               ++slot->old_source_views < STEP_TRIES))
         step_move_slot_close(slot);
@@ -823,7 +824,7 @@ static bool step_slot_is_stable(const struct moving_slot *slot, const struct mod
 }
 
 /* After SETSLOT STABLE, CLUSTER FORGET or a restart, the source accepts new keys again. It would
- * delete them when the target takes the slot. A source that doesn't answer accepts none. */
+ * delete them when the target takes the slot. If it doesn't answer, the move continues. */
 static void step_slot_on_source_view(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context)
 {

@@ -22,7 +22,8 @@
 static const char EMPTY_RDB[] = "REDIS0010\xff\0\0\0\0\0\0\0";
 enum { EMPTY_RDB_LEN = 9 + 1 + 8 };
 enum { SELECT_MAX = 33 }; /* bytes that a new increment may have before the manifest lists it */
-static_assert(sizeof EMPTY_RDB == EMPTY_RDB_LEN, "the literal's own zero is the last of the sum");
+static_assert(
+    sizeof EMPTY_RDB == EMPTY_RDB_LEN, "the terminating NUL must be the last checksum byte");
 
 bool aof_files_error(
     const struct aof_files *files, const char *name, const char *what, struct error *error)

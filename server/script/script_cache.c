@@ -31,7 +31,7 @@ struct evictable {
 /* A ticket and the flags must fit into the 53 bits of a Lua number. */
 #define SERIALS (UINT64_C(1) << 34)
 enum { FLAG_BITS = 9 };
-static_assert(SCRIPT_COMPATIBLE < 1 << FLAG_BITS, "the highest flag");
+static_assert(SCRIPT_COMPATIBLE < 1 << FLAG_BITS, "FLAG_BITS must cover all script flags");
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards both tables */
 static struct cached **places;

@@ -18,9 +18,10 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-static_assert(LUA_VERSION_NUM == 501, "the structures are those of Lua 5.1");
+static_assert(LUA_VERSION_NUM == 501, "this file depends on the internals of Lua 5.1");
 #ifndef __clang__ /* which doesn't accept the comparison as a constant */
-static_assert(__builtin_strcmp(LUA_RELEASE, "Lua 5.1.5") == 0, "compare the structures again");
+static_assert(__builtin_strcmp(LUA_RELEASE, "Lua 5.1.5") == 0,
+    "check the structures against this Lua release");
 #endif
 
 /* Lua's TString. */

@@ -7,7 +7,7 @@
 #include "server/type/list.h"
 #include <stdlib.h>
 
-static_assert(sizeof(struct entry) == 12, "the header of an entry is 12 bytes");
+static_assert(sizeof(struct entry) == 12, "the entry header must be 12 bytes");
 
 /* Copies `from`, which may be empty; returns the end of the copy. */
 static char *entry_put_bytes(char *to, struct bytes from)

@@ -15,7 +15,7 @@
 #include <xxhash.h>
 
 #ifndef SLOTD_CHECKS
-static_assert(sizeof(struct slot) == 64, "a slot is one cache line");
+static_assert(sizeof(struct slot) == 64, "struct slot must fill exactly one cache line");
 #endif
 
 enum {

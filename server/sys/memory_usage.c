@@ -92,7 +92,7 @@ const char *memory_usage_allocator(void)
 #include <jemalloc/jemalloc.h>
 
 #define ALL_ARENAS "stats.arenas.4096"
-static_assert(MALLCTL_ARENAS_ALL == 4096, "the index that stands for all arenas");
+static_assert(MALLCTL_ARENAS_ALL == 4096, "the mallctl names assume this value");
 
 static size_t memory_usage_ask(const char *name)
 {

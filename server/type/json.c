@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static_assert(sizeof(void *) == sizeof(struct json), "an entry stores the word as a pointer");
+static_assert(sizeof(void *) == sizeof(struct json), "struct json must be the size of a pointer");
 
 /* ---- Texts ---- */
 

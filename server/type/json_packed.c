@@ -8,7 +8,7 @@
 /* A change unpacks and packs each level on its way, so these two limit its cost. */
 enum { PACKED_BYTES_MAX = 512, PACKED_LEVELS_MAX = 4 };
 enum { PACKED_COUNT_MAX = (PACKED_BYTES_MAX - sizeof(struct json_packed)) / sizeof(struct json) };
-static_assert(PACKED_COUNT_MAX < 1 << JSON_PACKED_COUNT_BITS, "the header has room for the count");
+static_assert(PACKED_COUNT_MAX < 1 << JSON_PACKED_COUNT_BITS, "the count must fit in the header");
 
 /* ---- Shapes ---- */
 

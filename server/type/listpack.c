@@ -25,7 +25,8 @@ enum {
     INT_64 = 0xf4,
 };
 
-static_assert(sizeof(((struct listpack_element *)0)->head) == HEAD_MAX, "a head's size");
+static_assert(
+    sizeof(((struct listpack_element *)0)->head) == HEAD_MAX, "head must be HEAD_MAX bytes long");
 
 /* ---- The length at the end of an element: seven bits per byte, to be read from the last byte on
  * ---- */

@@ -2,7 +2,7 @@
  * set has its score, these have the value. */
 #include "server/type/name_map.h"
 
-static_assert(sizeof(void *) <= SCORED_ITEM_PREFIX, "the value fits before the name");
+static_assert(sizeof(void *) <= SCORED_ITEM_PREFIX, "a pointer must fit in the item prefix");
 
 static struct dict_item *name_map_item_at(const struct name_map *map, size_t index)
 {
