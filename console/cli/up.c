@@ -1,14 +1,20 @@
 /* up: starts nodes on this machine and makes them a cluster. It first checks what is already
- * running, so running the command twice does no harm. */
+ * running, so running the command twice does no harm.
+ *
+ * A Redis or Valkey replica copies its primary even if that has come back with fewer keys, and only
+ * a running node can tell what is in its files. So such replicas start first, and a primary without
+ * current files stays down if its replica has keys. In case the files of a primary are outdated all
+ * the same, those of each node are kept, unless its shard turns out to have as many keys. */
 #include "console/cli/up.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/create.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
 #include "console/client/shell_words.h"
+#include "console/model/format.h"
 #include "console/model/poll.h"
 #include "console/operation/last_seen.h"
-#include "console/operation/local.h"
+#include "console/operation/local_copy.h"
 #include <stdio.h>
 
 enum { UP_DIR, UP_NODES, UP_PORT, UP_REPLICAS, UP_SERVER };
@@ -20,6 +26,14 @@ enum {
     LAST_PORT = 65535 - ADDRESS_BUS_PORT_OFFSET
 };
 
+/* What a stopped node had before it was started. */
+struct up_former {
+    struct local_copy copy;
+    bool has_crashed;
+    bool is_counted; /* before it could synchronize */
+    int64_t keys, expires;
+};
+
 struct up {
     struct cli *cli;
     const char *dir;
@@ -29,6 +43,8 @@ struct up {
     char down[LOCAL_PATH_MAX + 40]; /* the command that stops the nodes */
     bool running[LOCAL_NODES_MAX];  /* before anything was started */
     unsigned stopped;               /* how many were not */
+    bool started[LOCAL_NODES_MAX];
+    struct up_former former[LOCAL_NODES_MAX];
 };
 
 static bool up_read_number(
@@ -180,24 +196,6 @@ static bool up_probe(struct up *up)
     return true;
 }
 
-static bool up_start_nodes(struct up *up)
-{
-    struct cli *cli = up->cli;
-    for (int64_t i = 0; i < up->count; i++) {
-        struct error error;
-        uint16_t port = (uint16_t)(up->port + i);
-        if (up->running[i]) {
-            cli_print(cli, "%u is already running\n", port);
-        } else if (local_start(cli->client, up->dir, port, up->server, cli_whole_ms(cli), &error)) {
-            cli_print(cli, "%u started\n", port);
-        } else {
-            cli_fail(cli, CLI_PROBLEM, "%s", error.text);
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Whether a node knows only itself. */
 static bool up_is_alone(const struct model_node *node)
 {
@@ -320,6 +318,130 @@ static int up_check_restarts(struct up *up)
     return CLI_DONE;
 }
 
+static bool up_start_node(struct up *up, int64_t i)
+{
+    struct cli *cli = up->cli;
+    struct error error;
+    uint16_t port = (uint16_t)(up->port + i);
+    if (!local_start(cli->client, up->dir, port, up->server, cli_whole_ms(cli), &error)) {
+        cli_fail(cli, CLI_PROBLEM, "%s", error.text);
+        return false;
+    }
+    cli_print(cli, "%u started\n", port);
+    up->started[i] = true;
+    return true;
+}
+
+/* The figures of a node, or of its shard's primary, if that answers and has loaded its data;
+ * otherwise NULL. */
+static const struct model_figures *up_find_figures(const struct up *up, int64_t i, bool of_primary)
+{
+    const struct model *model = up->cli->model;
+    int node = model != NULL ? up_find_member(model, &up->nodes[i]) : MODEL_NOBODY;
+    if (node != MODEL_NOBODY && of_primary && model->nodes[node]->shard >= 0)
+        node = model->shards[model->nodes[node]->shard].primary;
+    return node != MODEL_NOBODY && finding_has_figures(model->nodes[node]) &&
+                   !model->nodes[node]->figures.loading
+               ? &model->nodes[node]->figures
+               : NULL;
+}
+
+/* As up_model, and notes how many keys the started nodes have loaded. */
+static struct model *up_count_keys(struct up *up)
+{
+    struct model *model = up_model(up);
+    for (int64_t i = 0; i < up->count; i++) {
+        const struct model_figures *figures = up_find_figures(up, i, false);
+        struct up_former *former = &up->former[i];
+        if (up->started[i] && !former->is_counted && figures != NULL && !figures->link_up) {
+            former->is_counted = true;
+            former->keys = figures->keys;
+            former->expires = figures->expires;
+        }
+    }
+    return model;
+}
+
+/* Keeps the files of all stopped nodes, and starts the replicas among them. Returns an exit code. */
+static int up_start_replicas(struct up *up)
+{
+    bool has_started = false;
+    for (int64_t i = 0; i < up->count; i++) {
+        struct error error;
+        uint16_t port = (uint16_t)(up->port + i);
+        if (up->running[i])
+            continue;
+        up->former[i].has_crashed = local_has_crashed(up->dir, port);
+        if (!local_copy_create(&up->former[i].copy, up->dir, port, &error))
+            return cli_fail(up->cli, CLI_PROBLEM, "node %u was not started: %s", port, error.text);
+        if (local_is_replica(up->dir, port) && !(has_started = up_start_node(up, i)))
+            return CLI_PROBLEM;
+    }
+    return !has_started || up_count_keys(up) != NULL ? CLI_DONE : CLI_NO_CONNECTION;
+}
+
+/* As up_check_restart, but the replica may have just loaded its files, too. So the RDB file of a
+ * clean shutdown is good enough. */
+static bool up_check_primary(const struct up *up, int64_t i, struct error *error)
+{
+    uint16_t port = (uint16_t)(up->port + i);
+    return up->cli->model == NULL ||
+           (!up->former[i].has_crashed && local_loads_rdb(up->dir, port)) ||
+           up_check_restart(up->cli->model, &up->nodes[i], up->dir, port, error);
+}
+
+/* Returns an exit code. If that is CLI_DONE, the model is up to date. */
+static int up_start_nodes(struct up *up)
+{
+    struct cli *cli = up->cli;
+    struct error refusal = { "" };
+    bool is_slotd = strncmp(basename(up->server), "slotd", strlen("slotd")) == 0;
+    int code = is_slotd ? CLI_DONE : up_start_replicas(up);
+    for (int64_t i = 0; i < up->count && code == CLI_DONE; i++)
+        if (up->running[i])
+            cli_print(cli, "%lld is already running\n", (long long)(up->port + i));
+        else if (!up->started[i] && (is_slotd || up_check_primary(up, i, &refusal)))
+            code = up_start_node(up, i) ? CLI_DONE : CLI_PROBLEM;
+    if (code == CLI_DONE && up_count_keys(up) == NULL)
+        return CLI_NO_CONNECTION;
+    return code == CLI_DONE && refusal.text[0] != '\0'
+               ? cli_fail(cli, CLI_PROBLEM, "not all nodes were started: %s", refusal.text)
+               : code;
+}
+
+/* Deletes the copies that have nothing to add, and names the others. After a crash, the numbers of
+ * keys don't show that, because the node may not have loaded its newest file. Returns `code`, or an
+ * error if a node has lost most of its keys. */
+static int up_settle_copies(struct up *up, int code)
+{
+    bool is_up = code == CLI_DONE;
+    for (int64_t i = 0; i < up->count; i++) {
+        struct up_former *former = &up->former[i];
+        long long port = up->port + i;
+        const struct model_figures *now = former->is_counted ? up_find_figures(up, i, true) : NULL;
+        bool has_fewer = now != NULL && now->keys < former->keys;
+        struct format before, after;
+        if (!up->started[i] || (now != NULL && !has_fewer && !former->has_crashed))
+            local_copy_delete(&former->copy);
+        if (former->copy.path[0] == '\0')
+            continue;
+        if (!has_fewer) {
+            cli_announce(
+                up->cli, "the previous files of %lld are kept in %s", port, former->copy.path);
+            continue;
+        }
+        cli_announce(up->cli,
+            "warning: %lld had %s in its files, but its shard now has %s. The files are kept in %s",
+            port, format_keys(&before, former->keys), format_count(&after, now->keys),
+            former->copy.path);
+        if (is_up && 2 * now->keys < former->keys - former->expires)
+            code = cli_fail(up->cli, CLI_PROBLEM,
+                "the cluster is up, but lacks keys that were in these files. Unless clients have "
+                "deleted them, add them with slotctl restore FILE --missing");
+    }
+    return code;
+}
+
 static int up_start(struct up *up)
 {
     struct cli *cli = up->cli;
@@ -335,12 +457,10 @@ static int up_start(struct up *up)
             (long long)up->replicas, up->replicas == 1 ? "" : "s");
         return CLI_DONE;
     }
-    if (!up_start_nodes(up))
-        return CLI_PROBLEM;
-    struct model *model = up_model(up);
-    if (model == NULL)
-        return CLI_NO_CONNECTION;
-    if (up_is_cluster(up, model))
+    code = up_start_nodes(up);
+    if (code != CLI_DONE)
+        return code;
+    if (up_is_cluster(up, cli->model))
         return up_wait_for_cluster(up);
     return up_create_cluster(up);
 }
@@ -379,7 +499,7 @@ static int up_run(struct cli *cli, const struct cli_arguments *arguments)
         return code;
     if (!up_probe(&up))
         return CLI_PROBLEM;
-    code = up_start(&up);
+    code = up_settle_copies(&up, up_start(&up));
     if (code != CLI_DONE)
         up_name_started(&up, code);
     else if (cli->options.client.tls.on && !cli->options.dry_run)
@@ -403,11 +523,13 @@ const struct cli_command up_command = {
     .description =
         "Intended for tests and for trying things out. Each node keeps its configuration, log and "
         "data in DIR/PORT. Running nodes are left alone, and stopped nodes are restarted with "
-        "their data. slotctl refuses to restart a primary without an append-only file if a running "
-        "Redis or Valkey replica could lose its keys as a result. The command returns when the "
-        "replicas are in sync. After a crash, copy DIR first: a restarted Redis or Valkey node "
-        "replaces its files with its primary's data, even if they have more keys, and up doesn't "
-        "check for that.\n"
+        "their data. The command returns when the replicas are in sync.\n"
+        "A Redis or Valkey replica copies its primary even if that has fewer keys. So slotctl "
+        "starts "
+        "such replicas first, and doesn't start a primary without current files if its replica has "
+        "keys. It also keeps the previous files of these servers in DIR/PORT/before-up-*, unless "
+        "the node was shut down cleanly, and its shard has as many keys as it had. Delete "
+        "these directories when you no longer need them.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

@@ -31,8 +31,7 @@ extern char **environ;
 
 /* --- paths --- */
 
-static bool local_path(
-    const char *dir, uint16_t port, const char *file, char *path, struct error *error)
+bool local_path(const char *dir, uint16_t port, const char *file, char *path, struct error *error)
 {
     int len =
         snprintf(path, LOCAL_PATH_MAX, "%s/%u%s%s", dir, port, file[0] != '\0' ? "/" : "", file);
@@ -185,6 +184,33 @@ bool local_has_aof(const char *dir, uint16_t port)
     snprintf(name, sizeof name, "%s/%s.manifest", folder, file);
     return local_read_setting(dir, port, "appendonly", value) && bytes_is(bytes_of(value), "yes") &&
            local_path(dir, port, name, path, NULL) && access(path, F_OK) == 0;
+}
+
+bool local_is_replica(const char *dir, uint16_t port)
+{
+    char name[VALUE_MAX] = "nodes.conf", path[LOCAL_PATH_MAX], line[LOCAL_PATH_MAX];
+    local_read_setting(dir, port, "cluster-config-file", name);
+    FILE *file = local_path(dir, port, name, path, NULL) ? fopen(path, "re") : NULL;
+    bool is_replica = false;
+    while (file != NULL && !is_replica && fgets(line, sizeof line, file) != NULL)
+        is_replica = strstr(line, " myself,slave") != NULL;
+    if (file != NULL)
+        fclose(file);
+    return is_replica;
+}
+
+bool local_has_crashed(const char *dir, uint16_t port)
+{
+    char path[LOCAL_PATH_MAX];
+    return local_path(dir, port, "node.pid", path, NULL) && !path_is_missing(path);
+}
+
+bool local_loads_rdb(const char *dir, uint16_t port)
+{
+    char name[VALUE_MAX] = "dump.rdb", path[LOCAL_PATH_MAX];
+    local_read_setting(dir, port, "dbfilename", name);
+    return !local_may_enable_aof(dir, port) && local_path(dir, port, name, path, NULL) &&
+           access(path, F_OK) == 0;
 }
 
 /* --- asking a node --- */

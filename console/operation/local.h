@@ -10,6 +10,8 @@
 
 enum { LOCAL_PATH_MAX = 1024, LOCAL_NODES_MAX = 100 };
 
+/* Writes DIR/PORT/FILE, or DIR/PORT if `file` is empty, to `path`, which has LOCAL_PATH_MAX bytes. */
+bool local_path(const char *dir, uint16_t port, const char *file, char *path, struct error *error);
 /* Creates the folder and any missing parents. */
 bool local_make_folder(const char *path, struct error *error);
 
@@ -31,6 +33,12 @@ pid_t local_find_process(const char *dir, uint16_t port);
 bool local_may_enable_aof(const char *dir, uint16_t port);
 /* Whether appendonly is enabled there, and the manifest of the append-only file exists. */
 bool local_has_aof(const char *dir, uint16_t port);
+/* Whether it has an RDB file, and would load that rather than an append-only file. */
+bool local_loads_rdb(const char *dir, uint16_t port);
+/* Whether its nodes.conf says that it is a replica. */
+bool local_is_replica(const char *dir, uint16_t port);
+/* Whether a stopped node has left its pidfile behind. */
+bool local_has_crashed(const char *dir, uint16_t port);
 /* Finds out whether the node of DIR/PORT runs. False and an error where something else uses its
  * port or its bus port. */
 bool local_probe(

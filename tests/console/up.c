@@ -176,3 +176,78 @@ Test(console_up, up_leaves_the_files_of_another_node_alone, CASE_TEST)
     cr_expect(code == 1 && slotctl_printed("dump.rdb exists"), "%s", slotctl_output);
     cr_expect_not(file_exists(scratch_printf("%s/node.conf", folder)));
 }
+
+enum { KEYS = 300 };
+
+/* Starts six nodes in the directory "nodes", and returns the port of the first. That primary and
+ * its replica, which is the fourth node, have KEYS keys. */
+static int start_with_keys(void)
+{
+    int port = port_reserve_row(6);
+    for (int i = 0; i < 6; i++) /* so that a replica loses its keys at once */
+        shell_run(20000, NULL,
+            "mkdir -p nodes/%1$d && printf '%%s\\n' 'port %1$d' 'cluster-enabled yes' 'appendonly "
+            "yes' 'daemonize yes' 'pidfile node.pid' 'logfile node.log' 'repl-diskless-sync-delay "
+            "0' >nodes/%1$d/node.conf",
+            port + i);
+    cr_assert_eq(slotctl("up --dir nodes --port %d --server '%s'", port, server_path()), 0, "%s",
+        slotctl_output);
+    struct client *primary = client_open(port);
+    for (int i = 0; i < KEYS; i++)
+        client_expect(primary, "OK", "SET {b}%d value", i);
+    client_set_timeout(primary, SLOTCTL_LIMIT_MS);
+    client_expect(primary, "1", "WAIT 1 0");
+    client_close(primary);
+    return port;
+}
+
+static bool has_copy(void)
+{
+    return shell_run(20000, NULL, "ls -d nodes/*/before-up-*") == 0;
+}
+
+static void a_replica_does_not_copy_a_primary_that_has_lost_its_files(void)
+{
+    int port = start_with_keys();
+    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    cr_expect(slotctl("up --dir nodes") == 0 && !has_copy(), "%s", slotctl_output);
+    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    shell_run(20000, NULL, "rm -r nodes/%d/appendonlydir", port);
+    for (int attempt = 0; attempt < 2; attempt++)
+        cr_assert(slotctl("up --dir nodes") == 1 && slotctl_printed("could lose its keys"), "%s",
+            slotctl_output);
+    cr_assert_eq(slotctl("-p %d --yes failover %d --takeover --accept-loss", port + 1, port + 3), 0,
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("up --dir nodes"), 0, "%s", slotctl_output);
+    cr_expect_eq(client_integer(client_open(port), "DBSIZE"), KEYS);
+    cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
+}
+
+static void the_files_of_a_replica_outlive_an_outdated_primary(void)
+{
+    int port = start_with_keys();
+    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    shell_run(20000, NULL, "truncate -s 0 nodes/%d/appendonlydir/*.incr.aof", port);
+    shell_run(20000, NULL, "echo 1 >nodes/%d/node.pid", port + 1); /* as after a crash */
+    cr_expect(slotctl("up --dir nodes") == 1 &&
+                  slotctl_printed(scratch_printf("%d had %d keys in its files", port + 3, KEYS)) &&
+                  slotctl_printed(scratch_printf("previous files of %d", port + 1)),
+        "%s", slotctl_output);
+    cr_assert_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
+    struct node *reader = node_prepare("appendonly yes\n");
+    shell_run(
+        20000, NULL, "cp -r nodes/%d/before-up-*/appendonlydir %s", port + 3, node_folder(reader));
+    node_launch(reader);
+    cr_expect_eq(node_integer(reader, "DBSIZE"), KEYS);
+}
+
+#define TEST_REDIS_AND_VALKEY(name)                                                                \
+    Test(console_up, name##_redis, LONG_TEST)                                                      \
+    {                                                                                              \
+        setenv("SERVER", "redis-server", 1);                                                       \
+        name();                                                                                    \
+    }                                                                                              \
+    TEST_PEERS(console_up, name)
+
+TEST_REDIS_AND_VALKEY(a_replica_does_not_copy_a_primary_that_has_lost_its_files)
+TEST_REDIS_AND_VALKEY(the_files_of_a_replica_outlive_an_outdated_primary)
