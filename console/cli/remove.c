@@ -27,9 +27,12 @@ const struct cli_command remove_command = {
         "nodes forget the node. A node that is down can be removed too. If another node is down, "
         "and thus can't forget it, the removed node gets a new ID. In that case, if the cluster "
         "has Redis nodes, removing a running node requires --accept-loss. The option is also "
-        "required to remove an unreachable replica while most primaries are unreachable.",
+        "required to remove an unreachable replica while most primaries are unreachable, or a node "
+        "that may only be hanging, and seems to have keys that its shard lacks.",
     .options = { [REMOVE_ACCEPT_LOSS] = { "--accept-loss", NULL,
-                     "remove it even if its primary refuses BGSAVE, or if a member is down; don't "
+                     "remove it even if its primary refuses BGSAVE, if it may be hanging with the "
+                     "last "
+                     "copy of some keys, or if a member is down; don't "
                      "reuse the removed node's address until that member has forgotten it" } },
     .examples = { { "slotctl -p 7001 remove 7006", "Removes the node on port 7006." } },
     .words_min = 1,

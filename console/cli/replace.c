@@ -329,6 +329,8 @@ static int replace_check(struct replacement *replacement)
             plan_failover_note_followers(&plan, cli->model, old, new_node, old);
         if (old != MODEL_NOBODY && new_node != MODEL_NOBODY)
             plan_risks_note_unsaved(&plan, cli->model, new_node, old);
+        if (old != MODEL_NOBODY)
+            plan_remove_note_lost(&plan, cli->model, old);
         code = replace_check_data(replacement);
         if (code == CLI_DONE && old != MODEL_NOBODY && !replacement->accepts_loss &&
             !plan_remove_check_shared_files(cli->model, old, &error))
@@ -554,7 +556,8 @@ const struct cli_command replace_command = {
     .options = { [REPLACE_ACCEPT_LOSS] = { "--accept-loss", NULL,
                      "let a node rejoin even if newer keys may be lost: its own, those of a node "
                      "that is outdated or doesn't answer, or those in files that it hasn't "
-                     "loaded; with Redis, replace a running node even if a member is down" } },
+                     "loaded; replace a node that may be hanging with keys that its shard lacks; "
+                     "with Redis, replace a running node even if a member is down" } },
     .examples = { { "slotctl -p 7001 replace 7003 10.0.0.9:7001",
         "Replaces the node on port 7003 with one on another host." } },
     .words_min = 2,

@@ -112,7 +112,7 @@ static void findings_advise_return(struct finding *finding, const struct model *
 {
     const struct model_node *node = model->nodes[index], *entry = finding_entry(model);
     struct finding_text usual = recovery_advise_return(model, index);
-    const char *hang = recovery_warn_of_hang(model, index);
+    struct finding_text hang = recovery_warn_of_hang(model, index);
     if (entry != NULL && !node->replica &&
         (recovery_may_run(model, node, "valkey") || recovery_may_run(model, node, "redis")))
         finding_advise(finding,
@@ -122,9 +122,9 @@ static void findings_advise_return(struct finding *finding, const struct model *
             "node that runs Redis 7.0.12 to 7.2.1. In both cases, keep its files, run %s remove "
             "%s, "
             "and add an empty node instead. Otherwise, %s",
-            hang, finding_command(model, entry).text, finding->name, usual.text);
+            hang.text, finding_command(model, entry).text, finding->name, usual.text);
     else
-        finding_advise(finding, "%s%s", hang, usual.text);
+        finding_advise(finding, "%s%s", hang.text, usual.text);
 }
 
 /* What to do about a node without slots that isn't running at its address. */

@@ -40,9 +40,16 @@ struct finding_text recovery_advise_lone_node(const struct model *model);
 /* How to bring back a node without slots that is down. Its data will be replaced by that of its
  * shard's primary, so its files come first unless that primary is likely to have it all. */
 struct finding_text recovery_advise_return(const struct model *model, int index);
-/* A warning to put before that advice if the node may still have keys in memory; otherwise "".
- * Connections to a node that hangs time out as soon as clients have filled its listen queue. */
-const char *recovery_warn_of_hang(const struct model *model, int index);
+/* How to save the keys in the memory of a node that hangs, as part of a sentence. */
+extern const char recovery_rescue_steps[];
+/* Whether a node that doesn't answer may still be running, and its shard's primary isn't known to
+ * have all its data. */
+bool recovery_may_hang_with_keys(const struct model *model, int index);
+/* For such a node, a warning to put before recovery_advise_return if its connections time out, as
+ * they do once clients have filled its listen queue. Otherwise empty. */
+struct finding_text recovery_warn_of_hang(const struct model *model, int index);
+/* Fails for such a node if there is evidence that the primary lacks some of its keys. */
+bool recovery_check_hanging_node(const struct model *model, int index, struct error *error);
 /* What to do, the safe way first, and what each way loses. `command` makes the replica take
  * over. */
 void recovery_advise(const struct model *model, int primary, const struct recovery *recovery,

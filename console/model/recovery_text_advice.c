@@ -113,16 +113,43 @@ struct finding_text recovery_advise_return(const struct model *model, int index)
     return text;
 }
 
-const char *recovery_warn_of_hang(const struct model *model, int index)
+const char recovery_rescue_steps[] =
+    "block its connections to the other nodes before it resumes, and run SAVE on it";
+
+bool recovery_may_hang_with_keys(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
     int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
-    if (node->contact != MODEL_NO_CONNECTION ||
-        (primary != MODEL_NOBODY && recovery_is_covered(model, index, primary)))
-        return "";
-    return "don't kill it if it only hangs or is cut off: to save keys that are only in its "
-           "memory, block its connections to the other nodes, and run SAVE on it. If it has "
-           "stopped: ";
+    return recovery_may_be_running(node) &&
+           (primary == MODEL_NOBODY || !recovery_is_covered(model, index, primary));
+}
+
+struct finding_text recovery_warn_of_hang(const struct model *model, int index)
+{
+    struct finding_text text = { "" };
+    if (model->nodes[index]->contact == MODEL_NO_CONNECTION &&
+        recovery_may_hang_with_keys(model, index))
+        text_print(text.text, sizeof text.text,
+            "don't kill it if it only hangs or is cut off: to save keys that are only in its "
+            "memory, %s. If it has stopped: ",
+            recovery_rescue_steps);
+    return text;
+}
+
+bool recovery_check_hanging_node(const struct model *model, int index, struct error *error)
+{
+    const struct model_node *node = model->nodes[index];
+    int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
+    const char *why = primary != MODEL_NOBODY && recovery_may_hang_with_keys(model, index)
+                          ? recovery_explain_lack(model, index, primary)
+                          : NULL;
+    return why == NULL ||
+           error_set(error,
+               "%s may only be hanging, and may have the last copy of some keys, because %s %s. To "
+               "save them, copy its files, %s. Add --accept-loss once you have the copies, or if "
+               "its host is gone",
+               finding_node_name(model, index).text, finding_node_name(model, primary).text, why,
+               recovery_rescue_steps);
 }
 
 void recovery_advise_on_hang(struct finding *finding, const struct model *model, int index)
@@ -132,10 +159,9 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
     if (primary == MODEL_NOBODY && (node->replica || node->figures_at == 0)) {
         finding_advise(finding,
             "%sfirst copy its files, because its data may be replaced when it resumes. "
-            "To save keys that are only in its memory, block its connections to the other nodes "
-            "before it resumes, and run SAVE on it. "
-            "Then check its process: %s",
-            node->replica ? "" : "if it was a primary, ", finding_stuck_reasons);
+            "To save keys that are only in its memory, %s. Then check its process: %s",
+            node->replica ? "" : "if it was a primary, ", recovery_rescue_steps,
+            finding_stuck_reasons);
         return;
     }
     if (primary == MODEL_NOBODY || recovery_is_covered(model, index, primary)) {
@@ -154,12 +180,11 @@ void recovery_advise_on_hang(struct finding *finding, const struct model *model,
     const char *why = recovery_explain_lack(model, index, primary);
     finding_advise(finding,
         "%sfirst copy its files: when it resumes, its data will be replaced with that of %s%s%s%s. "
-        "To save keys that are only in its memory, block its connections to the other nodes before "
-        "it resumes, and run SAVE on it. Then check its process: %s",
+        "To save keys that are only in its memory, %s. Then check its process: %s",
         is_awaited ? "if it runs slotd, resume it now so that it can take over. Otherwise, " : "",
         finding_node_name(model, primary).text, why != NULL ? ", which " : "",
         why != NULL ? why : "", why != NULL ? recovery_warn_of_takeover(model, node) : "",
-        finding_stuck_reasons);
+        recovery_rescue_steps, finding_stuck_reasons);
 }
 
 /* Continues "no other node is known to have its keys". Empty: there is no exception. */

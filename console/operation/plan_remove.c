@@ -5,6 +5,7 @@
 #include "console/model/guard.h"
 #include "console/model/majority.h"
 #include "console/model/open_slots.h"
+#include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/plan_build.h"
@@ -112,7 +113,8 @@ bool plan_remove_check_address(const struct model *model, int old, struct error 
 bool plan_remove_check_members(const struct model *model, int node, struct error *error)
 {
     if (model_node_is_lost(model->nodes[node]))
-        return plan_remove_check_election(model, node, error);
+        return plan_remove_check_election(model, node, error) &&
+               recovery_check_hanging_node(model, node, error);
     if (!plan_remove_has_redis(model))
         return true;
     for (int i = 0; i < (int)model->node_count; i++)
@@ -220,6 +222,30 @@ static void plan_remove_note_old_file(struct plan *plan, const struct model *mod
             finding_node_name(model, index).text);
 }
 
+void plan_remove_note_lost(struct plan *plan, const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    struct finding_text name = finding_node_name(model, index);
+    if (!model_node_is_lost(node))
+        return;
+    if (model_node_responds(node))
+        plan_note(plan,
+            "warning: %s is running, but is marked as failed, so it won't be reset. Stop it "
+            "afterwards",
+            name.text);
+    else if (recovery_may_hang_with_keys(model, index))
+        plan_note(plan,
+            "warning: %s may be hanging rather than down. If the cluster has lost keys, this node "
+            "may still have them, possibly only in memory. In that case, don't stop it: copy its "
+            "files, %s",
+            name.text, recovery_rescue_steps);
+    else
+        plan_note(plan,
+            "if the cluster has lost keys, %s may still have them: copy its files before you start "
+            "it again or delete them",
+            name.text);
+}
+
 bool plan_remove(
     const struct model *model, int node, bool accepts_loss, struct plan *plan, struct error *error)
 {
@@ -245,23 +271,7 @@ bool plan_remove(
         plan_add_step(plan, PLAN_SAVE, plan_add_node(plan, model, unsaved), PLAN_NO_NODE);
     if (!model_node_is_lost(model->nodes[node]))
         plan_add_step(plan, PLAN_RESET, removed, PLAN_NO_NODE);
-    else if (model_node_responds(model->nodes[node]))
-        plan_note(plan,
-            "warning: %s is running, but is marked as failed, so it won't be reset. Stop it "
-            "afterwards",
-            plan->nodes[removed].name);
-    else if (model->nodes[node]->contact == MODEL_NO_ANSWER ||
-             model->nodes[node]->contact == MODEL_NO_CONNECTION)
-        plan_note(plan,
-            "warning: %s may be hanging rather than down. If the cluster has lost keys, this node "
-            "may still have them, possibly only in memory. In that case, don't stop it until you "
-            "have copied its files, blocked its connections to the other nodes, and run SAVE on it",
-            plan->nodes[removed].name);
-    else
-        plan_note(plan,
-            "if the cluster has lost keys, %s may still have them: copy its files before you start "
-            "it again or delete them",
-            plan->nodes[removed].name);
+    plan_remove_note_lost(plan, model, node);
     plan_add_step(plan, PLAN_FORGET, removed, PLAN_NO_NODE);
     plan_add_members(plan, model, false);
     if (plan->node_count == 1) {

@@ -229,6 +229,35 @@ static void a_dead_primary_is_replaced_after_its_failover(void)
 
 TEST_BOTH(console_membership, a_dead_primary_is_replaced_after_its_failover, VARIANT_TEST)
 
+Test(console_membership, a_replica_that_hangs_with_the_last_copy_is_not_removed, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster =
+        cluster_start(3, 1, "cluster-node-timeout 1000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "k", 300);
+    slotctl_wait_clean(cluster);
+    const char *run = scratch_printf("-p %d --timeout 1 --yes", node_port(cluster->nodes[1]));
+    const char *remove = scratch_printf("%s remove %d", run, node_port(replica));
+    const char *replace = scratch_printf(
+        "%s replace %d %s", run, node_port(replica), node_address(cluster_add_node(cluster, NULL)));
+    node_pause(replica);
+    wait_until(20000, cluster_sees(cluster->nodes[1], replica, "fail"));
+    cr_expect_eq(slotctl("%s --dry-run", remove), 0, "%s", slotctl_output);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(20000, !cluster_sees(cluster->nodes[1], primary, "fail") &&
+                          !cluster_sees(cluster->nodes[2], primary, "fail"));
+    cr_expect(
+        slotctl("%s", remove) == 1 && slotctl_printed("may only be hanging"), "%s", slotctl_output);
+    cr_expect(slotctl("%s", replace) == 1 && slotctl_printed("may only be hanging"), "%s",
+        slotctl_output);
+    cr_expect(slotctl("%s --accept-loss --dry-run", replace) == 0 &&
+                  slotctl_printed("may be hanging rather than down"),
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s --accept-loss", remove), 0, "%s", slotctl_output);
+}
+
 /* A former peer that knows the ID would merge its cluster with the next one. */
 static void a_node_changes_its_id_between_clusters(void)
 {
