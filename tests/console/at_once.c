@@ -157,6 +157,17 @@ Test(console_at_once, atomic_moves_of_redis_and_valkey_in_a_ring_lose_nothing, L
     }
 }
 
+/* B gives slots away while it receives others. */
+Test(console_at_once, two_reshards_from_one_host_lose_nothing_on_redis_8_6, LONG_TEST)
+{
+    const struct at_once pair = { "two reshards", { crossing.commands[0], crossing.commands[1] } };
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    setenv("SLOTCTL_MOVE_METHOD", "keys", 1);
+    struct cluster *cluster = cluster_start(3, 0, "");
+    cluster_fill(cluster, "key:", KEYS);
+    run_at_once(cluster, &pair, 1);
+}
+
 static void simultaneous_rebalances_lose_nothing(void)
 {
     static const struct at_once pair = { "two rebalances from two hosts",

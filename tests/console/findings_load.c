@@ -237,6 +237,24 @@ Test(console_findings_load, finds_shards_on_one_host, VARIANT_TEST)
         slotctl_output);
 }
 
+/* One host has a shard of Valkey 9, the other one of Redis 7.0. */
+Test(console_findings_load, no_replica_is_moved_to_a_primary_that_it_cannot_copy, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    cluster =
+        cluster_start_mixed(012, 2, 1, "bind 127.0.0.1 127.0.0.2\nrepl-diskless-sync-delay 0\n");
+    port = cluster_first_port(cluster);
+    for (int i = 1; i < cluster->count; i += 2)
+        node_expect(cluster->nodes[i], "OK", "CONFIG SET cluster-announce-ip 127.0.0.2");
+    wait_until(FINDING_LIMIT_MS,
+        slotctl_finds(scratch_printf("-p %d", port), "one-host", "warning", "127.0.0.2"));
+    cr_expect(slotctl("-p %d fix one-host --yes", port) == 1 &&
+                  slotctl_printed("start an empty node on another host"),
+        "%s", slotctl_output);
+    for (int i = 0; i < 2; i++)
+        cr_expect_eq(cluster_replica_of(cluster, cluster->nodes[i]), cluster->nodes[2 + i]);
+}
+
 Test(console_findings_load, no_replica_is_moved_to_a_primary_that_denies_psync, CASE_TEST)
 {
     start_cluster(1, "bind 127.0.0.1 127.0.0.2\n");

@@ -549,6 +549,38 @@ static void all_databases_are_counted_repaired_and_shown(void)
 
 TEST_WITH_VALKEY(all_databases_are_counted_repaired_and_shown)
 
+/* The only keys are in database 3: first in an open slot, then in a slot without an owner. */
+static void slots_are_repaired_with_all_databases(void)
+{
+    cluster = cluster_start(2, 0, "cluster-databases 4\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    port = node_port(source);
+    node_expect(source, "OK", "SELECT 3");
+    node_expect(target, "OK", "SELECT 3");
+    node_expect(source, "OK", "SET {06S}key value");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    expect_done("-p %d fix slots-open --yes", port);
+    node_expect(target, "value", "GET {06S}key");
+
+    node_expect(target, "OK", "CLUSTER DELSLOTS 0");
+    node_try(source, "CLUSTER DELSLOTS 0");
+    expect_done("-p %d fix --yes", port);
+    cluster_wait_ok(cluster, 20000);
+    node_expect(target, "value", "GET {06S}key");
+}
+
+Test(console_peers, slots_are_repaired_with_all_databases, CASE_TEST)
+{
+    slots_are_repaired_with_all_databases();
+}
+
+Test(console_peers, slots_are_repaired_with_all_databases_valkey, LONG_TEST)
+{
+    choose_server("valkey");
+    slots_are_repaired_with_all_databases();
+}
+
 static void save_and_restart(struct node *node)
 {
     node_try(node, "SHUTDOWN SAVE");

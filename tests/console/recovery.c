@@ -25,7 +25,7 @@ struct shard {
     struct node *primary, *replica;
     enum saving saving;
     enum copy copy;
-    int64_t keys; /* the shard has at least this many, in a node's memory or on its disk */
+    const redisReply *keys; /* names that some node has in memory or on disk; NULL: none */
     bool is_down;
     const char *backup; /* a copy of the primary's RDB file; NULL: none was advised */
 };
@@ -34,6 +34,13 @@ static struct cluster *cluster;
 static struct shard shards[SHARDS];
 
 /* --- before the fault --- */
+
+/* The keys that the primary has now must survive. */
+static void note_keys(struct shard *shard)
+{
+    shard->keys = client_command(node_client(shard->primary), "KEYS *");
+    cr_assert(shard->keys != NULL && shard->keys->elements > 0);
+}
 
 /* The append-only file is enabled without CONFIG REWRITE: a plain restart would not load it. */
 static void save_data(struct shard *shard)
@@ -99,7 +106,7 @@ static void prepare(int first)
         if (shard->copy == COPY_UNREADABLE)
             replace_replica_by_old_server(shard);
         if (shard->copy == COPY_OLD)
-            shard->keys = node_integer(shard->primary, "DBSIZE");
+            note_keys(shard);
         if (shard->copy == COPY_OLD || shard->copy == COPY_NONE)
             cut_replica_off(shard);
     }
@@ -107,7 +114,7 @@ static void prepare(int first)
     for (struct shard *shard = shards; shard < shards + SHARDS; shard++) {
         save_data(shard);
         if (shard->saving == SAVES_RDB)
-            shard->keys = node_integer(shard->primary, "DBSIZE");
+            note_keys(shard);
     }
 }
 
@@ -119,7 +126,7 @@ static void fail(int primaries)
         if (shard->copy == COPY_FULL)
             wait_until(20000, node_in_sync(shard->replica, shard->primary));
         if (shard->saving == SAVES_AOF || shard->copy == COPY_FULL || i >= primaries)
-            shard->keys = node_integer(shard->primary, "DBSIZE");
+            note_keys(shard);
     }
     for (int i = 0; i < primaries; i++) {
         node_kill(shards[i].primary);
@@ -234,6 +241,17 @@ static void expect_maintenance_to_be_refused(void)
     node_kill(spare);
 }
 
+static int count_missing(struct node *owner, const redisReply *keys)
+{
+    int missing = 0;
+    for (size_t i = 0; keys != NULL && i < keys->elements; i++) {
+        const char *key = keys->element[i]->str, *value;
+        wait_until(60000, strstr(value = node_text(owner, "GET %s", key), "-CLUSTERDOWN") == NULL);
+        missing += strcmp(value, scratch_printf("value-of-%s", key)) != 0;
+    }
+    return missing;
+}
+
 static void recover(int first, int primaries)
 {
     prepare(first);
@@ -252,7 +270,7 @@ static void recover(int first, int primaries)
                                   node_port(shards[i].replica), shards[i].backup) == 0);
         struct node *owner =
             node_has_role(shards[i].primary, "master") ? shards[i].primary : shards[i].replica;
-        cr_expect_geq(node_integer(owner, "DBSIZE"), shards[i].keys, "combination %d", first + i);
+        cr_expect_eq(count_missing(owner, shards[i].keys), 0, "combination %d", first + i);
     }
 }
 
@@ -300,6 +318,12 @@ Test(console_recovery, most_primaries_of_valkey_are_lost, LONG_TEST)
 {
     setenv("SERVER", "build/peers/valkey/server", 1);
     recover(8, 2);
+}
+
+Test(console_recovery, a_valkey_primary_with_an_unreadable_format_is_lost, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    recover(11, 1);
 }
 
 /* The password of the primary was changed with CONFIG SET, so it is back with the old one, and

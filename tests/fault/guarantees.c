@@ -484,6 +484,9 @@ static void fill_row(enum fault fault, int rounds)
             fprintf(results, "%d %d %d %ld %ld %ld %lld\n", fault, setting, server,
                 sum.acknowledged, sum.lost, sum.doubled, (long long)sum.lost_ms);
             fclose(results);
+            if (fault == EMPTY || fault == UNSYNCED || fault == MOST)
+                cr_expect_eq(sum.lost > 0, servers[server] != NULL && fault != MOST,
+                    "%s: the table in README.md is wrong", faults[fault].name);
         }
 }
 
