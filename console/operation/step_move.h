@@ -83,7 +83,7 @@ struct moving_slot {
     unsigned takes;      /* attempts to make the target the owner */
     int64_t viewed_at;   /* when its view was requested; wall clock, which runs during a suspend */
     unsigned old_views;  /* that have arrived too late */
-    bool awaits_roles;   /* step_move_slot_take is called when the roles are known */
+    bool awaits_roles;   /* step_close_take is called when the roles are known */
     bool is_stable;      /* the source last reported that it owns the slot and isn't migrating it */
     unsigned reopenings; /* how often the slot was opened again because of that */
     int64_t source_viewed_at;  /* when that view arrived; wall clock */
@@ -411,7 +411,7 @@ bool step_move_replicas_missed(const struct moving_slot *slot);
 /* --- step_move_roles.c --- */
 
 /* Whether roles.replaced is up to date. If not, the nodes are asked; then step_move_slot_send is
- * called, and step_move_slot_take for the slots that have set awaits_roles. In an atomic batch,
+ * called, and step_close_take for the slots that have set awaits_roles. In an atomic batch,
  * step_check_continue is called instead. */
 bool step_roles_are_known(struct operation *operation);
 /* The failure of a move whose source has forgotten its target. */
@@ -426,7 +426,7 @@ void step_roles_check_run_id(struct operation *operation, int node, struct bytes
 
 /* Whether the guard has just decided about the last slot or batch of the step. If not, it does so
  * now, and a refusal makes the step fail. Then step_check_continue is called in an atomic batch,
- * step_move_begin if `slot` is NULL, and otherwise step_move_slot_take, unless it was refused. */
+ * step_move_begin if `slot` is NULL, and otherwise step_close_take, unless it was refused. */
 bool step_last_may_leave(struct operation *operation, struct moving_slot *slot);
 
 /* --- step_move_save.c --- */
@@ -461,7 +461,7 @@ void step_room_use(struct operation *operation, int64_t bytes);
 
 /* --- step_move_gossip.c --- */
 
-/* The target has taken the slot. Calls step_move_slot_announce when the other primaries may be told
+/* The target has taken the slot. Calls step_close_announce when the other primaries may be told
  * of that, perhaps before it returns. */
 void step_gossip_await(struct moving_slot *slot);
 
@@ -561,7 +561,10 @@ void step_move_slot_send(struct operation *operation);
 /* Sends one command on the slot's own connection, and doesn't repeat it. */
 void step_move_slot_ask(struct moving_slot *slot, int node, step_on_reply *on_reply,
     const struct bytes *argv, size_t argc);
-/* The same for a command with a key of the slot, to the source, even if that isn't the owner. */
+/* Sends CLUSTER verb slot word [id] there, up to `tries` times. id may be NULL. */
+void step_move_slot_ask_cluster(struct moving_slot *slot, int node, unsigned tries,
+    step_on_reply *on_reply, const char *verb, const char *word, const char *id);
+/* As step_move_slot_ask for a command with a key of the slot, to the source, even if that isn't the owner. */
 void step_move_slot_ask_source(
     struct moving_slot *slot, step_on_reply *on_reply, const struct bytes *argv, size_t argc);
 /* Whether the reply is a reply to CLUSTER GETKEYSINSLOT. */
@@ -573,17 +576,22 @@ void step_move_slot_give_up(struct moving_slot *slot, const char *error);
 void step_move_slot_replace(struct moving_slot *slot);
 /* Continues with the keys that the source still has. */
 void step_move_slot_continue(struct moving_slot *slot);
-/* The source has no more keys: the target becomes the owner. */
-void step_move_slot_close(struct moving_slot *slot);
-/* The part of step_move_slot_close that follows the check for other moves. */
-void step_move_slot_take(struct moving_slot *slot);
-/* Tells the other primaries that the target is the owner, and ends the slot. */
-void step_move_slot_announce(struct moving_slot *slot);
+/* Sends SETSLOT MIGRATING, and continues with the keys. */
+void step_move_slot_open_source(struct moving_slot *slot);
 
 /* The limit of one ordinary request. */
 int64_t step_move_request_ms(const struct operation *operation);
 
 /* Begins to move the slot whose number and text are set; all else but the timer is zero. */
 void step_move_slot_begin(struct moving_slot *slot);
+
+/* --- step_move_close.c --- */
+
+/* The source has no more keys: the target becomes the owner. */
+void step_close_begin(struct moving_slot *slot);
+/* The part of step_close_begin that follows the check for other moves. */
+void step_close_take(struct moving_slot *slot);
+/* Tells the other primaries that the target is the owner, and ends the slot. */
+void step_close_announce(struct moving_slot *slot);
 
 #endif

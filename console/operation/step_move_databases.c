@@ -157,7 +157,7 @@ static void step_database_end(struct moving_slot *slot)
     if (slot->unresolved > 0)
         step_move_end_with_conflicts(slot);
     else
-        step_move_slot_close(slot);
+        step_close_begin(slot);
 }
 
 static void step_database_continue(struct moving_slot *slot)

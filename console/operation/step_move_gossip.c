@@ -56,7 +56,7 @@ static void step_gossip_ask(struct moving_slot *slot)
             return;
         }
     }
-    step_move_slot_announce(slot);
+    step_close_announce(slot);
 }
 
 void step_gossip_await(struct moving_slot *slot)
@@ -65,5 +65,5 @@ void step_gossip_await(struct moving_slot *slot)
     if (slot_set_is_empty(&slot->operation->move->left))
         step_gossip_ask(slot);
     else
-        step_move_slot_announce(slot);
+        step_close_announce(slot);
 }

@@ -32,7 +32,7 @@ static void step_last_on_decided(struct operation *operation, const char *refusa
     else if (slot == NULL)
         step_move_begin(operation);
     else if (refusal == NULL)
-        step_move_slot_take(slot);
+        step_close_take(slot);
     else
         step_move_slot_failed(slot, move->source, "the move", refusal);
 }

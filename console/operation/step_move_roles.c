@@ -88,7 +88,7 @@ static void step_roles_continue(struct operation *operation)
         struct moving_slot *slot = &operation->move->slots[i];
         if (slot->awaits_roles) {
             slot->awaits_roles = false;
-            step_move_slot_take(slot);
+            step_close_take(slot);
         }
     }
     step_move_slot_send(operation);

@@ -4,12 +4,7 @@
  *            source redirects clients to the target for keys that it doesn't have.
  *   KEYS     GETKEYSINSLOT and MIGRATE at the source, until it has no keys of the slot, in any of
  *            its databases. (With cluster-databases, a cluster has several.)
- *   CLOSE    SETSLOT NODE at the target, then at the other primaries, then at the source.
- *
- * At the end the target is first, because its new epoch makes the change known. If the source were
- * first, a crash in between would leave the slot without an owner. The source is last, because it
- * becomes a replica when it loses its last slot; a node that hears that before it knows the new
- * owner would see no owner for the slot.
+ *   CLOSE    SETSLOT NODE at all primaries: see step_move_close.c.
  *
  * A slot is rolled back only before SETSLOT MIGRATING. From then on, clients may create keys at the
  * target at any time, even if MIGRATE has moved none, and closing the slot would hide these keys.
@@ -30,9 +25,6 @@ enum {
     MIGRATE_MAX_MS = 10000,
     MIGRATE_LIMIT_MS = 30000, /* how long the console waits for the source */
     MIGRATE_TRIES = 6,        /* in a row */
-    CLOSE_TRIES = 3,          /* how often the source may still have keys when the slot is closed */
-    VIEW_FRESH_MS = 1000,     /* an older view of the target is read again before it takes a slot */
-    SOURCE_FRESH_MS = 250,    /* the same for the view of the source */
     MIGRATE_FIXED = 6,        /* its first arguments, which it always has */
 };
 
@@ -63,8 +55,7 @@ static unsigned step_slot_connection(const struct moving_slot *slot, int node)
     return is_end ? (unsigned)(slot - move->slots) % MOVE_SLOTS : 0;
 }
 
-/* Sends CLUSTER SETSLOT slot word [id], or CLUSTER GETKEYSINSLOT slot count. */
-static void step_slot_ask(struct moving_slot *slot, int node, unsigned tries,
+void step_move_slot_ask_cluster(struct moving_slot *slot, int node, unsigned tries,
     step_on_reply *on_reply, const char *verb, const char *word, const char *id)
 {
     struct bytes argv[5] = { BYTES("CLUSTER"), bytes_of(verb), bytes_of(slot->text), bytes_of(word),
@@ -92,8 +83,8 @@ static void step_slot_on_source_told(
 {
     struct moving_slot *slot = context;
     if (reply_is_ok(reply))
-        step_slot_ask(slot, node, STEP_TRIES, step_slot_on_source_importing, "SETSLOT", "IMPORTING",
-            step_slot_node_id(operation, operation->move->target));
+        step_move_slot_ask_cluster(slot, node, STEP_TRIES, step_slot_on_source_importing, "SETSLOT",
+            "IMPORTING", step_slot_node_id(operation, operation->move->target));
     else
         step_move_slot_failed(slot, node, "SETSLOT NODE", error);
 }
@@ -119,13 +110,13 @@ static void step_slot_on_migrating(
         step_crossing_pass(slot, step_slot_fetch_keys);
     } else if (not_owner && slot->target_owns) {
         slot->source_imports = true;
-        step_slot_ask(slot, node, STEP_TRIES, step_slot_on_source_told, "SETSLOT", "NODE",
-            step_slot_node_id(operation, operation->move->target));
+        step_move_slot_ask_cluster(slot, node, STEP_TRIES, step_slot_on_source_told, "SETSLOT",
+            "NODE", step_slot_node_id(operation, operation->move->target));
     } else if (not_owner && !step_current(operation)->resumed) { /* another tool has moved it */
         slot->opened = false;
         snprintf(slot->failure, sizeof slot->failure, "%s", error);
-        step_slot_ask(slot, operation->move->target, STEP_TRIES, step_slot_on_withdrawn, "SETSLOT",
-            "STABLE", NULL);
+        step_move_slot_ask_cluster(slot, operation->move->target, STEP_TRIES,
+            step_slot_on_withdrawn, "SETSLOT", "STABLE", NULL);
     } else {
         slot->closed = slot->target_owns && reply_is_error(reply) &&
                        strstr(reply->str, "only with") != NULL; /* the source is a replica by now */
@@ -133,13 +124,13 @@ static void step_slot_on_migrating(
     }
 }
 
-static void step_slot_open_source(struct moving_slot *slot)
+void step_move_slot_open_source(struct moving_slot *slot)
 {
     const struct operation *operation = slot->operation;
     operation_file_opens_slots(step_file(operation->whole));
     slot->opened = true;
-    step_slot_ask(slot, operation->move->source, STEP_TRIES, step_slot_on_migrating, "SETSLOT",
-        "MIGRATING", step_slot_node_id(operation, operation->move->target));
+    step_move_slot_ask_cluster(slot, operation->move->source, STEP_TRIES, step_slot_on_migrating,
+        "SETSLOT", "MIGRATING", step_slot_node_id(operation, operation->move->target));
 }
 
 static void step_slot_on_rolled_back(
@@ -152,10 +143,10 @@ static void step_slot_open_or_roll_back(struct moving_slot *slot)
 {
     const struct step_move *move = slot->operation->move;
     if (step_move_is_ending(slot->operation))
-        step_slot_ask(slot, move->target, move->failing ? 1 : STEP_TRIES, step_slot_on_rolled_back,
-            "SETSLOT", "STABLE", NULL);
+        step_move_slot_ask_cluster(slot, move->target, move->failing ? 1 : STEP_TRIES,
+            step_slot_on_rolled_back, "SETSLOT", "STABLE", NULL);
     else
-        step_slot_open_source(slot);
+        step_move_slot_open_source(slot);
 }
 
 static void step_slot_on_importing(
@@ -167,7 +158,7 @@ static void step_slot_on_importing(
     if (!reply_is_ok(reply) && !slot->target_owns)
         step_move_slot_failed(slot, node, "SETSLOT IMPORTING", error);
     else if (slot->target_owns || step_current(operation)->resumed)
-        step_slot_open_source(slot);
+        step_move_slot_open_source(slot);
     else
         step_crossing_pass(slot, step_slot_open_or_roll_back);
 }
@@ -175,8 +166,8 @@ static void step_slot_on_importing(
 void step_move_slot_begin(struct moving_slot *slot)
 {
     const struct step_move *move = slot->operation->move;
-    step_slot_ask(slot, move->target, STEP_TRIES, step_slot_on_importing, "SETSLOT", "IMPORTING",
-        step_slot_node_id(slot->operation, move->source));
+    step_move_slot_ask_cluster(slot, move->target, STEP_TRIES, step_slot_on_importing, "SETSLOT",
+        "IMPORTING", step_slot_node_id(slot->operation, move->source));
 }
 
 /* --- KEYS --- */
@@ -224,7 +215,8 @@ void step_move_slot_give_up(struct moving_slot *slot, const char *error)
     int source = slot->operation->move->source;
     snprintf(slot->failure, sizeof slot->failure, "%s", error);
     if (slot->source_imports)
-        step_slot_ask(slot, source, STEP_TRIES, step_slot_on_given_up, "SETSLOT", "STABLE", NULL);
+        step_move_slot_ask_cluster(
+            slot, source, STEP_TRIES, step_slot_on_given_up, "SETSLOT", "STABLE", NULL);
     else
         step_move_slot_failed(slot, source, "MIGRATE", slot->failure);
 }
@@ -355,7 +347,7 @@ static void step_slot_tell_target(struct moving_slot *slot, const char *error)
     const struct step_move *move = slot->operation->move;
     snprintf(slot->failure, sizeof slot->failure, "%s", error);
     step_slot_tell_target_of_rest(slot->operation);
-    step_slot_ask(slot, move->target, 1, step_slot_on_target_told, "SETSLOT", "NODE",
+    step_move_slot_ask_cluster(slot, move->target, 1, step_slot_on_target_told, "SETSLOT", "NODE",
         step_slot_node_id(slot->operation, move->source));
 }
 
@@ -551,8 +543,8 @@ static void step_slot_on_keys(
     } else if (slot->database != 0 && slot->database != slot->confirmed_database) {
         step_database_confirm(slot);
     } else if (step_move_replicas_missed(slot)) {
-        step_slot_ask(slot, operation->move->target, 1, step_slot_on_announced, "SETSLOT",
-            "IMPORTING", step_slot_node_id(operation, operation->move->source));
+        step_move_slot_ask_cluster(slot, operation->move->target, 1, step_slot_on_announced,
+            "SETSLOT", "IMPORTING", step_slot_node_id(operation, operation->move->source));
     } else {
         slot->last_keys = reply->elements < slot->wanted;
         step_count_listed(slot, reply->elements);
@@ -570,7 +562,7 @@ static void step_slot_fetch_keys(struct moving_slot *slot)
     snprintf(count, sizeof count, "%u", slot->wanted);
     step_move_slot_select(slot, slot->operation->move->source);
     /* A second try would have another connection, which doesn't know of the SELECT. */
-    step_slot_ask(slot, slot->operation->move->source,
+    step_move_slot_ask_cluster(slot, slot->operation->move->source,
         slot->operation->move->selects ? 1 : STEP_TRIES, step_slot_on_keys, "GETKEYSINSLOT", count,
         NULL);
 }
@@ -612,244 +604,4 @@ void step_move_slot_continue(struct moving_slot *slot)
 {
     step_slot_free_batch(slot);
     step_slot_fetch_keys(slot);
-}
-
-/* --- CLOSE --- */
-
-static const struct bytes cluster_nodes[] = { { "CLUSTER", 7 }, { "NODES", 5 } };
-
-static void step_slot_set_owner(
-    struct moving_slot *slot, int node, unsigned tries, step_on_reply *on_reply)
-{
-    step_slot_ask(slot, node, tries, on_reply, "SETSLOT", "NODE",
-        step_slot_node_id(slot->operation, slot->operation->move->target));
-}
-
-static void step_slot_on_source_stable(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    struct moving_slot *slot = context;
-    if (reply_is_ok(reply))
-        step_move_slot_done(slot);
-    else
-        step_move_slot_failed(slot, node, "SETSLOT STABLE", error);
-}
-
-static void step_slot_on_dropped(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    struct moving_slot *slot = context;
-    if (error != NULL && strstr(error, "already unassigned") == NULL)
-        step_log(operation,
-            "warning: %s still claims slot %u, so keys that clients write to that slot will be "
-            "lost. Run CLUSTER DELSLOTS %u on that node; slotctl's attempt failed: %.200s",
-            step_node_name(operation, node), slot->number, slot->number, error);
-    step_move_slot_failed(
-        slot, node, "SETSLOT NODE", step_roles_describe_forgotten(operation).text);
-}
-
-/* A source that has just forgotten the target would keep serving the slot, and delete its new keys
- * when the two meet again. Without the claim, it accepts no more writes, and keeps what it has. */
-static void step_slot_drop_claim(struct moving_slot *slot)
-{
-    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("DELSLOTS"), bytes_of(slot->text) };
-    step_move_slot_ask(slot, slot->operation->move->source, step_slot_on_dropped, argv, 3);
-}
-
-/* Other errors don't matter: the source may have become a replica. */
-static void step_slot_on_released(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    struct moving_slot *slot = context;
-    bool holds_keys = reply_is_error(reply) && strstr(reply->str, "still hold keys") != NULL;
-    if (holds_keys && ++slot->keys_found < CLOSE_TRIES)
-        step_slot_fetch_keys(slot);
-    else if (error != NULL && (strstr(error, "Unknown node") || strstr(error, "know about node")))
-        step_slot_drop_claim(slot);
-    else if (holds_keys || step_request_is_busy(error))
-        step_move_slot_failed(slot, node, "SETSLOT NODE", error);
-    else if (slot->source_imports)
-        step_slot_ask(
-            slot, node, STEP_TRIES, step_slot_on_source_stable, "SETSLOT", "STABLE", NULL);
-    else
-        step_move_slot_done(slot);
-}
-
-static void step_slot_primary_told(struct moving_slot *slot)
-{
-    if (--slot->unanswered == 0)
-        step_slot_set_owner(slot, slot->operation->move->source, STEP_TRIES, step_slot_on_released);
-}
-
-/* A node that doesn't answer learns the new owner by gossip. It isn't asked for other slots. */
-static void step_slot_on_told(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    operation->move->silent[node] = reply == NULL;
-    step_slot_primary_told(context);
-}
-
-void step_move_slot_announce(struct moving_slot *slot)
-{
-    const struct operation *operation = slot->operation;
-    const struct step_move *move = operation->move;
-    slot->unanswered = 1;
-    for (size_t i = 0; i < operation->plan.node_count; i++) {
-        if ((int)i != move->source && (int)i != move->target && operation->plan.nodes[i].primary &&
-            !move->silent[i]) {
-            slot->unanswered++;
-            step_slot_set_owner(slot, (int)i, 1, step_slot_on_told);
-        }
-    }
-    step_slot_primary_told(slot);
-}
-
-/* A target that didn't answer may restart, so it is checked before the next attempt. */
-static void step_slot_take_later(struct moving_slot *slot, const char *error)
-{
-    struct timeval wait = { STEP_RETRY_MS / 1000, STEP_RETRY_MS % 1000 * 1000 };
-    struct step_move *move = slot->operation->move;
-    if (++slot->takes == STEP_TRIES || move->failing) {
-        step_move_slot_failed(slot, move->target, "SETSLOT NODE", error);
-        return;
-    }
-    slot->next = step_move_slot_take;
-    event_add(slot->timer, &wait);
-}
-
-static void step_slot_on_taken(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    struct moving_slot *slot = context;
-    step_move_replicas_note(operation);
-    if (reply == NULL)
-        operation->move->roles.known_at = 0;
-    if (reply_is_ok(reply))
-        step_gossip_await(slot);
-    else if (reply == NULL)
-        step_slot_take_later(slot, error);
-    else
-        step_move_slot_failed(slot, node, "SETSLOT NODE", error);
-}
-
-static void step_slot_abandon(struct moving_slot *slot)
-{
-    slot->closed = true;
-    step_move_slot_failed(slot, slot->operation->move->target, "the move",
-        "it no longer imports the slot, perhaps because another program has moved it. Run slotctl "
-        "check");
-}
-
-/* Whether the target, whose view this is, owns the slot or imports it from the source. */
-static bool step_slot_is_expected(const struct moving_slot *slot, const struct model_view *view)
-{
-    const struct operation *operation = slot->operation;
-    const struct model_view_node *own = model_view_own(view);
-    for (size_t i = 0; i < view->move_count; i++)
-        if (view->moves[i].slot == slot->number)
-            return view->moves[i].importing &&
-                   node_id_equal(
-                       &view->moves[i].peer, &operation->plan.nodes[operation->move->source].id);
-    for (size_t i = 0; i < own->range_count; i++)
-        if (own->ranges[i].first <= slot->number && slot->number <= own->ranges[i].last)
-            return true;
-    return false;
-}
-
-/* While this process was suspended or paused, another program may have moved the slot elsewhere. The
- * source then has no keys of it either, and a new claim would make the owner delete them. */
-static void step_slot_on_target_view(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    struct moving_slot *slot = context;
-    struct step_move *move = operation->move;
-    struct model_view view;
-    struct bytes text;
-    struct error wrong;
-    if (error != NULL || !reply_text(reply, &text) || !model_view_parse(text, &view, &wrong)) {
-        move->roles.known_at = 0;
-        step_slot_take_later(slot, error != NULL ? error : "unexpected reply to CLUSTER NODES");
-        return;
-    }
-    step_roles_check_view(operation, node, &view);
-    bool is_expected = step_slot_is_expected(slot, &view);
-    bool may_cross = step_crossing_must_repeat(operation, &view);
-    model_view_free(&view);
-    if (move->roles.replaced)
-        step_move_slot_failed(slot, node, "SETSLOT NODE", "a replica has taken over");
-    else if (slot->is_diverted)
-        step_move_slot_failed(slot, move->source, "the move",
-            "another program has begun to move the slot to a third node. Run slotctl check");
-    else if (!is_expected)
-        step_slot_abandon(slot);
-    else if (slot->is_stable && ++slot->reopenings < CLOSE_TRIES)
-        step_slot_open_source(slot);
-    else if (slot->is_stable)
-        step_move_slot_failed(slot, move->source, "the move",
-            "another program keeps closing the slot with CLUSTER SETSLOT STABLE. Run slotctl "
-            "check");
-    else if (may_cross || (client_wall_clock() - slot->source_viewed_at > SOURCE_FRESH_MS &&
-                              ++slot->old_source_views < STEP_TRIES))
-        step_move_slot_close(slot);
-    else if (client_wall_clock() - slot->viewed_at > VIEW_FRESH_MS &&
-             ++slot->old_views < STEP_TRIES)
-        step_move_slot_take(slot);
-    else
-        step_slot_set_owner(slot, node, 1, step_slot_on_taken);
-}
-
-void step_move_slot_take(struct moving_slot *slot)
-{
-    const struct step_move *move = slot->operation->move;
-    if (!step_roles_are_known(slot->operation)) {
-        slot->awaits_roles = true;
-    } else if (move->roles.replaced) {
-        step_move_slot_failed(slot, move->target, "SETSLOT NODE", "a replica has taken over");
-    } else if (move->roles.target_silent) { /* it may be restarting */
-        step_slot_take_later(slot, "it doesn't answer");
-    } else {
-        slot->viewed_at = client_wall_clock();
-        step_move_slot_ask(slot, move->target, step_slot_on_target_view, cluster_nodes, 2);
-    }
-}
-
-/* Whether the source, whose view this is, owns the slot and isn't migrating it. */
-static bool step_slot_is_stable(const struct moving_slot *slot, const struct model_view *view)
-{
-    for (size_t i = 0; i < view->move_count; i++)
-        if (view->moves[i].slot == slot->number)
-            return false;
-    struct slot_set own = model_view_slots(view, &model_view_own(view)->id);
-    return slot_set_has(&own, slot->number);
-}
-
-/* After SETSLOT STABLE, CLUSTER FORGET or a restart, the source accepts new keys again. It would
- * delete them when the target takes the slot. If it doesn't answer, the move continues. */
-static void step_slot_on_source_view(
-    struct operation *operation, int node, redisReply *reply, const char *error, void *context)
-{
-    struct moving_slot *slot = context;
-    struct model_view view;
-    struct bytes text;
-    struct error wrong;
-    slot->is_stable = false;
-    slot->source_viewed_at = client_wall_clock();
-    if (error == NULL && reply_text(reply, &text) && model_view_parse(text, &view, &wrong)) {
-        step_roles_check_view(operation, node, &view);
-        slot->is_stable = step_slot_is_stable(slot, &view);
-        model_view_free(&view);
-    }
-    if (!slot_set_is_empty(&operation->move->left) || step_last_may_leave(operation, slot))
-        step_move_slot_take(slot);
-}
-
-static void step_slot_on_clear(struct moving_slot *slot)
-{
-    step_move_slot_ask(
-        slot, slot->operation->move->source, step_slot_on_source_view, cluster_nodes, 2);
-}
-
-void step_move_slot_close(struct moving_slot *slot)
-{
-    step_crossing_pass(slot, step_slot_on_clear);
 }
