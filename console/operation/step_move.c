@@ -4,7 +4,8 @@
  *
  * When the operation is cancelled or a slot fails, no new slot is begun. Slots that are moving are
  * finished, or rolled back if the source isn't migrating them yet. Then the step ends, so its
- * report is final. */
+ * report is final. The exception is a conflict among keys that a node has in the slots of another:
+ * a restart can delete such keys, so those of the other slots move before the step fails. */
 #include "console/operation/step_move.h"
 #include "common/memory.h"
 #include "common/text.h"
@@ -150,6 +151,7 @@ void step_move_begin(struct operation *operation)
         move->save.is_pending)
         return;
     step_move_repeat_name(operation);
+    move->failing |= move->has_conflict && move->busy == 0 && slot_set_is_empty(&move->left);
     bool is_over = step_move_is_ending(operation) && move->busy == 0; /* even during a pause */
     if (!is_over && (step_count_must_wait(operation) || step_move_must_wait(operation)))
         return;
@@ -278,17 +280,19 @@ void step_move_slot_failed(
 {
     struct operation *operation = slot->operation;
     struct step_move *move = operation->move;
-    if (!move->failing) {
+    bool is_conflict = slot->unresolved > 0 && slot->closed && step_current(operation)->left_behind;
+    if (!move->failing && !(is_conflict && move->has_conflict)) {
         text_print(move->failure, sizeof move->failure, "slot %u: %s failed on %s: %s",
             slot->number, command, step_node_name(operation, node), step_move_explain(error));
-        if (move->busy > 1)
+        if (move->busy > 1 && !is_conflict)
             step_log(operation, "%s; waiting for the other slots that are moving", move->failure);
         /* With these errors the source answers, and the target may not. */
         bool is_target =
             error != NULL && (strncmp(error, "IOERR", 5) == 0 || step_move_is_cluster_down(error));
         move->failed_at = is_target ? move->target : node;
     }
-    move->failing = true;
+    move->has_conflict |= is_conflict;
+    move->failing |= !is_conflict;
     if (!slot->closed)
         slot_set_add(slot->opened ? &move->open : &move->half_rolled_back, slot->number);
     move->open_keys += slot->keys_moved;

@@ -293,6 +293,7 @@ struct step_move {
 
     /* For the report of a cancelled or failed move. */
     bool failing;                     /* a slot failed: no other is begun */
+    bool has_conflict;                /* the step fails when all other slots have moved */
     struct slot_set finished;         /* moved after the end was decided */
     struct slot_set rolled_back;      /* still with the source, and closed */
     struct slot_set half_rolled_back; /* not moved, but the target may still say importing */

@@ -431,6 +431,34 @@ Test(console_fix, keys_outside_the_range_are_not_overwritten, CASE_TEST)
     node_expect(new, "value", "GET {a}:new");
 }
 
+/* A restart of Valkey or Redis 8.6 would delete the keys that the repair leaves behind. */
+static void a_conflict_leaves_only_its_own_slot_unrepaired(void)
+{
+    enum { STRAYS = 40 };
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
+    node_expect(owner, "OK", "SET {06S} current"); /* slot 0 */
+    for (int i = 0, strays = 0; strays < STRAYS; i++) {
+        const char *key = i == 0 ? "{06S}" : scratch_printf("k%d", i);
+        unsigned slot = slot_of_key(bytes_of(key));
+        if (slot >= SLOT_COUNT / 2)
+            continue;
+        node_expect(other, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, node_id(owner));
+        node_expect(other, "OK", "ASKING");
+        node_expect(other, "OK", "SET %s stray", key);
+        node_expect(other, "OK", "CLUSTER SETSLOT %u STABLE", slot);
+        strays++;
+    }
+    cr_expect(slotctl("-p %d fix keys-elsewhere --yes", node_port(owner)) == 1 &&
+                  slotctl_printed("has different values"),
+        "%s", slotctl_output);
+    cr_expect_eq(node_integer(other, "DBSIZE"), 1, "%s", slotctl_output);
+    cr_expect_eq(node_integer(owner, "DBSIZE"), STRAYS);
+    node_expect(owner, "current", "GET {06S}");
+}
+
+TEST_BOTH(console_fix, a_conflict_leaves_only_its_own_slot_unrepaired, CASE_TEST)
+
 /* Without most primaries, the second owner refuses to move its keys. */
 static void keys_of_a_second_owner_in_the_minority_are_kept(void)
 {
