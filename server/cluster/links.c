@@ -123,6 +123,7 @@ void links_set_peer(struct cluster_link *link, const struct message *message)
         link->peer = LINK_PEER_POSSIBLE;
     else
         link->peer = LINK_PEER_OTHER;
+    link->is_valkey = link->peer == LINK_PEER_OTHER && (message->flags & NODE_LIGHT_HEADER) != 0;
     link->digest = link->peer == LINK_PEER_COMPACT ? message->digest : 0;
 }
 

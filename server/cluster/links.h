@@ -26,6 +26,7 @@ struct cluster_link {
     int64_t created;
     bool has_repeated_fail; /* outbound: see election_repeat_fail */
     enum link_peer peer;
+    bool is_valkey;  /* according to the flags in its last message */
     uint64_t digest; /* of the other side's table of nodes, from the same message; 0: not known */
     /* Outbound: PINGs are answered in their order, so counting tells which one a PONG is for. */
     uint64_t pings, pongs;

@@ -141,7 +141,8 @@ void outgoing_ping(struct cluster *cluster, struct cluster_link *link, enum mess
     struct message_gossip *gossip = gossip_choose_entries(cluster, node, &message.gossip_count);
     message.gossip = gossip;
     message.hostname = myself->hostname[0] != '\0' ? myself->hostname : NULL;
-    if (node != NULL && (node->knows_shards || node_has(node, NODE_LIGHT_HEADER)))
+    if (link->is_valkey ||
+        (node != NULL && (node->knows_shards || node_has(node, NODE_LIGHT_HEADER))))
         message.shard_id = &myself->shard_id;
     /* Only to Valkey and slotd. Redis 8 would take the IPv4 address for its internal secret. */
     if (node != NULL && node_has(node, NODE_LIGHT_HEADER))

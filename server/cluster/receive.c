@@ -221,6 +221,15 @@ static void receive_state(struct cluster *cluster, struct incoming *in)
     gossip_receive(cluster, sender, message, is_answer);
 }
 
+/* The first message on a link may have had no shard ID. After CLUSTER RESET, Valkey then sees a
+ * primary in this node's former shard. Up to version 9.1, it ignores all messages once that node is
+ * a replica there with a lower epoch. So the new ID can't wait for the next PING. */
+static void receive_announce_shard(struct cluster *cluster, struct cluster_link *link)
+{
+    if (node_is_primary(cluster->myself) && cluster->myself->slot_count == 0)
+        outgoing_ping(cluster, link, MESSAGE_PONG);
+}
+
 /* The PONG comes last: if the sender has lost its slots, it must get the UPDATE first, or it would
  * treat the PONG as permission to continue (lease.c). */
 static void receive_ping(struct cluster *cluster, struct incoming *in)
@@ -228,7 +237,10 @@ static void receive_ping(struct cluster *cluster, struct incoming *in)
     const struct message *message = in->message;
     bool is_request = message->type != MESSAGE_PONG;
     uint64_t link_id = in->link->id;
+    bool was_valkey = in->link->is_valkey;
     links_set_peer(in->link, message);
+    if (in->link->is_valkey && !was_valkey && !is_request)
+        receive_announce_shard(cluster, in->link);
     if (is_request)
         membership_learn_my_ip(cluster, in->link, in->sender, message);
     if (message->type == MESSAGE_MEET && in->sender == NULL && in->link->inbound)
