@@ -28,7 +28,7 @@ enum finding_repair {
     REPAIR_REVEAL_KEYS,    /* the finding's node imports the slots in which it has hidden keys */
     REPAIR_SECOND_OWNER,   /* the finding's node gives its slots and their keys to another */
     REPAIR_FAILOVER,       /* the finding's node is the replica to promote without its primary */
-    REPAIR_EPOCH,          /* the finding's node gets a new config epoch, the highest */
+    REPAIR_EPOCH,          /* repair_node gets a new config epoch, the highest */
     REPAIR_MEET,           /* the finding's node meets all others */
     REPAIR_UNPAUSE,        /* the finding's node unpauses its clients */
     REPAIR_KILL,           /* it kills its running script or function */

@@ -251,3 +251,55 @@ Test(versions, create_mentions_a_replica_that_is_older_than_its_primary, CASE_TE
     expect_done("--dry-run create --replicas 1%s", addresses);
     cr_expect(slotctl_printed("can read the primary's data format"), "%s", slotctl_output);
 }
+
+static int64_t count_pongs(struct node *node)
+{
+    return info_number(node_text(node, "CLUSTER INFO"), "cluster_stats_messages_pong_received");
+}
+
+/* Starts two shards of Valkey, and a replica of the first that has the highest config epoch. Then
+ * resets that replica, and lets it rejoin at once. */
+static struct node *rejoin_valkey(struct cluster **made, const char *program)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    struct cluster *cluster = *made =
+        cluster_start(2, 0, "cluster-node-timeout 20000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, program);
+    node_expect(replica, "OK", "CLUSTER SET-CONFIG-EPOCH 100");
+    cluster_meet_node(cluster, replica);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    for (int i = 0; i < 2; i++)
+        wait_until(60000, cluster_sees(cluster->nodes[i], replica, "slave"));
+    wait_until(60000, strcmp(node_text(replica, "CLUSTER RESET"), "OK") == 0);
+    int64_t pongs = count_pongs(replica);
+    for (int i = 0; i < 2; i++)
+        node_expect(replica, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(cluster->nodes[i]));
+    for (int i = 0; i < 2; i++)
+        wait_until(60000, cluster_sees(cluster->nodes[i], replica, "master") &&
+                              cluster_sees(replica, cluster->nodes[i], "master"));
+    wait_until(60000, count_pongs(replica) >= pongs + 2);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    return replica;
+}
+
+/* Valkey 9.1 ignores a primary that becomes a replica in its own shard, if that lowers its config
+ * epoch. So it must have heard that the node left the shard. */
+Test(versions, valkey_accepts_a_replica_that_rejoins_after_a_reset, LONG_TEST)
+{
+    struct cluster *cluster;
+    struct node *replica = rejoin_valkey(&cluster, server_path());
+    for (int i = 0; i < 2; i++)
+        wait_until(20000, cluster_sees(cluster->nodes[i], replica, "slave"));
+}
+
+/* Redis 7.0 announces no shard ID. */
+Test(versions, a_replica_that_valkey_lists_as_a_primary_is_repaired, LONG_TEST)
+{
+    struct cluster *cluster;
+    struct node *replica = rejoin_valkey(&cluster, "redis-server");
+    const char *options = scratch_printf("-p %d", cluster_first_port(cluster));
+    wait_until(60000, slotctl_finds(options, "role-disputed", "warning", "lists it as a primary"));
+    slotctl("%s fix role-disputed --yes", options);
+    for (int i = 0; i < 2; i++)
+        cr_expect(cluster_sees(cluster->nodes[i], replica, "slave"), "%s", slotctl_output);
+}
