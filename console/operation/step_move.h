@@ -128,9 +128,10 @@ struct move_crossing {
      * knows. 0: not known. */
     uint64_t epochs[2], highest_epoch;
     unsigned incomplete; /* checks in a row */
-    int64_t clear_at;    /* start of a check that found nothing; 0: never */
-    int64_t since;       /* of the wait; 0: there is none */
-    int64_t yielded_at;  /* the last check with must_yield */
+    int64_t incomplete_since;
+    int64_t clear_at;   /* start of a check that found nothing; 0: never */
+    int64_t since;      /* of the wait; 0: there is none */
+    int64_t yielded_at; /* the last check with must_yield */
     int64_t asked_at;
     struct event *timer;
 };

@@ -241,10 +241,19 @@ static void step_crossing_retry(struct operation *operation)
     char text[300];
     snprintf(text, sizeof text, "slotctl can't check %.40s for other moves: %s",
         step_node_name(operation, crossing->error_at), crossing->error);
-    if (++crossing->incomplete <= RETRIES)
-        step_crossing_later(operation, LOOK_AGAIN_MS);
-    else
+    if (crossing->incomplete++ == 0)
+        crossing->incomplete_since = crossing->asked_at;
+    /* Each check can take many seconds. Only open slots are worth all retries. */
+    bool is_pointless = operation->move->busy == 0 &&
+                        (operation->cancelling || client_now() - crossing->incomplete_since >=
+                                                      operation->options.wait_ms);
+    if (crossing->incomplete > RETRIES || is_pointless) {
         step_crossing_fail(operation, crossing->error_at, text);
+        return;
+    }
+    if (crossing->incomplete == 2)
+        step_log(operation, "%s; retrying", text);
+    step_crossing_later(operation, LOOK_AGAIN_MS);
 }
 
 static void step_crossing_fail_diverted(struct operation *operation)

@@ -268,8 +268,8 @@ static void step_others_on_list(
     struct bytes list;
     struct other other;
     bool is_down = step_request_is_port_closed(reply, error);
-    if (!is_down && (reply == NULL || step_move_has_lost_name(operation)) &&
-        ++move->failed_looks < LOOKS) {
+    if (!is_down && !operation->cancelling &&
+        (reply == NULL || step_move_has_lost_name(operation)) && ++move->failed_looks < LOOKS) {
         step_later(operation, STEP_RETRY_MS, step_move_look_for_others);
         return;
     }
