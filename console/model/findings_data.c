@@ -290,12 +290,19 @@ static void findings_find_last_copy(
             finding_advise(finding,
                 "the primary %s restarted without data, and has accepted writes since. Before you "
                 "repair the connection, %s%s. Then add them: %s restore FILE --missing. Existing "
-                "keys keep the primary's values, so keep the copy. Finally, restart %s, and let it "
+                "keys keep the primary's values, so keep the copy. %sFinally, restart %s, and let "
+                "it "
                 "synchronize",
                 recovery_is_restart_certain(primary, model->nodes[i]) ? "was" : "may have been",
                 recovery_advise_on_siblings(model, index, i).text,
                 recovery_backup_describe_memory(model, i).text,
-                finding_command(model, primary).text, finding->name);
+                finding_command(model, primary).text,
+                model_node_reads_all(primary, model->nodes[i])
+                    ? ""
+                    : "The primary runs a different server or version, and may refuse some keys. "
+                      "These then exist only in the copy, until you restore it into a primary that "
+                      "runs the same server as the replica. ",
+                finding->name);
             findings_advise_on_unloaded_rdb(finding, model, index);
             findings_add_deadline(finding, model->nodes[i]);
             continue;

@@ -476,6 +476,23 @@ Test(console_last_copy, a_replica_that_has_not_followed_its_sibling_is_outdated)
             .needs_consent);
 }
 
+Test(console_last_copy, advice_to_restore_warns_of_an_older_primary)
+{
+    outage_set_replica(model, ALL,
+        "redis_version:8.0.6\r\nmaster_replid:old\r\nmaster_link_down_since_seconds:20");
+    for (int is_older = 0; is_older <= 1; is_older++) {
+        fake_cluster_say(model, 7001,
+            scratch_printf(
+                "redis_version:%s\r\nmaster_replid:new\r\nuptime_in_seconds:15\r\n"
+                "rdb_last_load_keys_loaded:0\r\naof_enabled:0\r\ndb0:keys=9,expires=0\r\n",
+                is_older ? "7.0.15" : "8.0.6"));
+        fake_cluster_set_saving(model, 7001, "", "no");
+        outage_expect_advice(model, "last-copy", "has accepted writes since");
+        const char *advice = fake_cluster_finding(model, "last-copy")->advice;
+        cr_expect_eq(strstr(advice, "may refuse some keys") != NULL, is_older, "%s", advice);
+    }
+}
+
 Test(console_last_copy, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file)
 {
     static const char *const back = "master_replid:new\r\nmaster_replid2:old\r\n"
@@ -498,6 +515,11 @@ Test(console_last_copy, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file
     figures->loaded_keys = FILE_KEYS;
     cr_expect(recovery_is_last_copy(model, replica), "PINGs add no keys");
     figures->loaded_keys = ALL;
+    model->nodes[replica]->figures.offset += 1000 * 14;
+    model->nodes[replica]->figures.uptime = 2000;
+    cr_expect_not(recovery_is_last_copy(model, replica));
+    model->nodes[replica]->figures.uptime = 900;
+    cr_expect(recovery_is_last_copy(model, replica), "there was no time for so many PINGs");
     outage_set_replica(model, ALL, "master_link_failure:the primary has restarted without writes");
     cr_expect(recovery_is_last_copy(model, replica));
 }
