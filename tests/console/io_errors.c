@@ -2,11 +2,14 @@
 #include "tests/support/bad_host.h"
 #include "tests/support/choice.h"
 #include "tests/support/expect_finding.h"
+#include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/small_disk.h"
 #include "tests/support/wait.h"
 #include <criterion/criterion.h>
+#include <signal.h>
+#include <sys/wait.h>
 
 TestSuite(console_io_errors, .init = nodes_begin, .fini = nodes_end, .timeout = 120);
 
@@ -37,6 +40,24 @@ Test(console_io_errors, a_failed_count_is_repeated, CASE_TEST)
     cr_expect_eq(
         slotctl("-p %d --yes reshard --to %d --range 15495", node_port(holder), node_port(holder)),
         1, "%s", slotctl_output);
+}
+
+Test(console_io_errors, a_failing_check_for_other_moves_is_shown_and_can_be_cancelled, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    const char *output = scratch_path("reshard.out");
+    int port = node_port(cluster->nodes[1]);
+    bad_host_begin((struct bad_host){ .failing = "writev *slotctl:*:receives*" });
+    pid_t pid =
+        slotctl_start(output, scratch_printf("-p %d --yes reshard --to %d --range 0", port, port));
+    cr_assert(wait_for(60000,
+                  slotctl_has_ended(pid) ||
+                      (file_size(output) > 0 && strstr(file_read(output, NULL), "; retrying"))),
+        "%s", file_read(output, NULL));
+    kill(pid, SIGINT);
+    waitpid(pid, NULL, 0);
+    const char *printed = file_read(output, NULL);
+    cr_expect(strstr(printed, "; retrying") && strstr(printed, "no slot is open"), "%s", printed);
 }
 
 Test(console_io_errors, an_unreadable_operation_is_reported_and_kept, CASE_TEST)
