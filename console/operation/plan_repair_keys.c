@@ -39,7 +39,7 @@ struct plan_step *plan_repair_add_give_up(
     step->keys = keys > 0 ? keys : -1; /* a node whose cluster is down may not have been counted */
     step->bytes = -1;
     const struct model_node *holder = repair->model->nodes[from];
-    if (keys != 0 && (model_node_may_hide_keys(holder) || model_node_deletes_strays(holder)))
+    if (model_node_may_hide_keys(holder) || model_node_deletes_strays(holder))
         plan_note(plan,
             "warning: once %s has released the slots, a restart or failover of that node can "
             "delete the keys that it still has in them. If the repair stops, for example because "

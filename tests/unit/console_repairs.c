@@ -1170,7 +1170,14 @@ Test(console_repairs, nothing_is_done_that_lets_a_second_owner_delete_its_keys)
     cr_expect_eq(plan.steps[0].kind, PLAN_GIVE_UP);
     cr_expect_eq(plan.steps[1].kind, PLAN_MOVE);
     expect_plan_command(&plan, "fix slots-claimed-twice keys-elsewhere slots-open");
+    cr_expect_null(strstr(plan.notes, "has released the slots"), "%s", plan.notes);
     plan_free(&plan);
+    struct model_node *second = model->nodes[model_find_id(model, &twice->node)];
+    strcpy(second->figures.version, "valkey 9.1.2");
+    cr_assert(plan_repair(model, twice, NULL, &plan, &error), "%s", error.text);
+    cr_expect_not_null(strstr(plan.notes, "has released the slots"), "%s", plan.notes);
+    plan_free(&plan);
+    second->figures.version[0] = '\0';
 
     struct model_figures *owner = &model->nodes[model_find_id(model, &twice->repair_node)]->figures;
     owner->memory = owner->memory_max = 1 << 20;
