@@ -1,11 +1,12 @@
 /* down: stops the nodes that up has started. */
+#include "console/cli/cli_count.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/up.h"
 #include "console/client/client.h"
 #include "console/model/guard.h"
 #include "console/model/poll.h"
 #include "console/operation/last_seen.h"
-#include "console/operation/local.h"
+#include "console/operation/local_copy.h"
 #include "console/operation/move_recount.h"
 
 enum { DOWN_DIR, DOWN_ACCEPT_LOSS };
@@ -50,12 +51,24 @@ static bool down_check_node(
             "node %u has no append-only file that slotctl can find, and can't be told to save, "
             "because it refuses INFO or CONFIG GET",
             port);
-    return guard_check_save(model, node, error);
+    return guard_check_restart(model, node, error);
+}
+
+/* Whether no replica has keys that it would lose by copying its primary after the restart. */
+static bool down_is_in_sync(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (!finding_has_figures(node) || model_node_is_lost(node) || node->has_lost_keys ||
+            (node->replica && (!node->figures.link_up || model_has_surplus(model, node))))
+            return false;
+    }
+    return model->disputed == 0;
 }
 
 /* Sets an element of `checks` for each port. Returns an exit code. */
-static int down_check_files(
-    struct cli *cli, const char *dir, const uint16_t *ports, size_t count, enum local_check *checks)
+static int down_check_files(struct cli *cli, const char *dir, const uint16_t *ports, size_t count,
+    enum local_check *checks, bool *is_in_sync)
 {
     struct address nodes[LOCAL_NODES_MAX];
     struct error error;
@@ -64,10 +77,12 @@ static int down_check_files(
     for (size_t i = 0; i < count; i++)
         nodes[i] = (struct address){ .ip = "127.0.0.1",
             .port = local_client_port(dir, ports[i], client_tls(cli->client) != NULL) };
-    struct model *model = model_new(cli->client, nodes, count, NULL);
+    struct model *previous = cli->model;
+    struct model *model = cli->model = model_new(cli->client, nodes, count, NULL);
     if (model_poll_refresh(model, &error)) {
         last_seen_update(model, false);
         move_recount_run(model);
+        cli_count_keys_at_risk(cli);
     }
     bool permitted = last_seen_check_readable(model, &error);
     for (size_t i = 0; i < count && permitted; i++) {
@@ -77,7 +92,9 @@ static int down_check_files(
                         : LOCAL_DID_NOT_ANSWER;
         permitted = node == MODEL_NOBODY || down_check_node(model, node, dir, ports[i], &error);
     }
+    *is_in_sync = down_is_in_sync(model);
     model_free(model);
+    cli->model = previous;
     return permitted
                ? CLI_DONE
                : cli_fail(cli, CLI_PROBLEM,
@@ -91,6 +108,7 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
     enum local_check checks[LOCAL_NODES_MAX] = { LOCAL_ACCEPTS_LOSS };
     size_t count;
     unsigned stopped = 0;
+    bool is_in_sync = false;
     struct error error;
     if (!local_list(dir, ports, &count, &error))
         return cli_fail(cli, CLI_USAGE, "%s", error.text);
@@ -101,7 +119,7 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
         return CLI_NOT_CONFIRMED;
     int code = up_connect(cli, dir);
     if (code == CLI_DONE && arguments->values[DOWN_ACCEPT_LOSS] == NULL)
-        code = down_check_files(cli, dir, ports, count, checks);
+        code = down_check_files(cli, dir, ports, count, checks, &is_in_sync);
     if (code != CLI_DONE)
         return code;
     for (size_t i = 0; i < count; i++) {
@@ -117,6 +135,8 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
             return cli_fail(cli, CLI_PROBLEM, "%s", error.text);
         }
     }
+    if (stopped == count && is_in_sync)
+        local_copy_note_stop(dir);
     cli_set(cli, "stopped", json_integer(stopped));
     return code == CLI_DONE ? code : cli_fail(cli, code, "not all nodes were stopped: see above");
 }

@@ -2,16 +2,15 @@
  * running, so running the command twice does no harm.
  *
  * A Redis or Valkey replica copies its primary even if that has come back with fewer keys, and only
- * a running node can tell what is in its files. So such replicas start first, and a primary without
- * current files stays down if its replica has keys. In case the files of a primary are outdated all
- * the same, those of each node are kept, unless its shard turns out to have as many keys. */
+ * a running node can tell what is in its files. So unless slotctl down has stopped these servers,
+ * their files are copied first. Then the replicas start, and a primary that would be empty stays
+ * down if its replica has keys. */
 #include "console/cli/up.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/create.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
 #include "console/client/shell_words.h"
-#include "console/model/format.h"
 #include "console/model/poll.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/local_copy.h"
@@ -26,14 +25,6 @@ enum {
     LAST_PORT = 65535 - ADDRESS_BUS_PORT_OFFSET
 };
 
-/* What a stopped node had before it was started. */
-struct up_former {
-    struct local_copy copy;
-    bool has_crashed;
-    bool is_counted; /* before it could synchronize */
-    int64_t keys, expires;
-};
-
 struct up {
     struct cli *cli;
     const char *dir;
@@ -44,7 +35,7 @@ struct up {
     bool running[LOCAL_NODES_MAX];  /* before anything was started */
     unsigned stopped;               /* how many were not */
     bool started[LOCAL_NODES_MAX];
-    struct up_former former[LOCAL_NODES_MAX];
+    char copy[LOCAL_PATH_MAX]; /* of the nodes' previous files; empty: none was needed */
 };
 
 static bool up_read_number(
@@ -332,114 +323,86 @@ static bool up_start_node(struct up *up, int64_t i)
     return true;
 }
 
-/* The figures of a node, or of its shard's primary, if that answers and has loaded its data;
- * otherwise NULL. */
-static const struct model_figures *up_find_figures(const struct up *up, int64_t i, bool of_primary)
+/* Copies the files of the stopped nodes, and those of the running replicas if a primary is among
+ * the former. slotd saves by itself what it is about to replace. Returns an exit code. */
+static int up_copy_files(struct up *up)
 {
-    const struct model *model = up->cli->model;
-    int node = model != NULL ? up_find_member(model, &up->nodes[i]) : MODEL_NOBODY;
-    if (node != MODEL_NOBODY && of_primary && model->nodes[node]->shard >= 0)
-        node = model->shards[model->nodes[node]->shard].primary;
-    return node != MODEL_NOBODY && finding_has_figures(model->nodes[node]) &&
-                   !model->nodes[node]->figures.loading
-               ? &model->nodes[node]->figures
-               : NULL;
-}
-
-/* As up_model, and notes how many keys the started nodes have loaded. */
-static struct model *up_count_keys(struct up *up)
-{
-    struct model *model = up_model(up);
+    uint16_t ports[LOCAL_NODES_MAX];
+    size_t count = 0;
+    bool starts_primary = false;
+    struct error error;
+    if (bytes_start_with(bytes_of(basename(up->server)), BYTES("slotd")) ||
+        local_copy_is_needless(up->dir))
+        return CLI_DONE;
     for (int64_t i = 0; i < up->count; i++) {
-        const struct model_figures *figures = up_find_figures(up, i, false);
-        struct up_former *former = &up->former[i];
-        if (up->started[i] && !former->is_counted && figures != NULL && !figures->link_up) {
-            former->is_counted = true;
-            former->keys = figures->keys;
-            former->expires = figures->expires;
+        uint16_t port = (uint16_t)(up->port + i);
+        if (!up->running[i] && local_exists(up->dir, port)) {
+            ports[count++] = port;
+            starts_primary |= !local_is_replica(up->dir, port);
         }
     }
-    return model;
+    for (int64_t i = 0; i < up->count && starts_primary; i++)
+        if (up->running[i] && local_is_replica(up->dir, (uint16_t)(up->port + i)))
+            ports[count++] = (uint16_t)(up->port + i);
+    if (count == 0)
+        return CLI_DONE;
+    if (!local_copy_create(up->dir, ports, count, up->copy, &error))
+        return cli_fail(up->cli, CLI_PROBLEM, "no node was started: %s", error.text);
+    cli_announce(up->cli,
+        "Redis and Valkey can lose keys in this restart, so the files of %zu node%s were copied to "
+        "%s. Delete that directory if no keys are missing",
+        count, count == 1 ? "" : "s", up->copy);
+    return CLI_DONE;
 }
 
-/* Keeps the files of all stopped nodes, and starts the replicas among them. Returns an exit code. */
-static int up_start_replicas(struct up *up)
+/* Starts the stopped replicas, and polls them. */
+static bool up_start_replicas(struct up *up)
 {
     bool has_started = false;
     for (int64_t i = 0; i < up->count; i++) {
-        struct error error;
-        uint16_t port = (uint16_t)(up->port + i);
-        if (up->running[i])
+        if (up->running[i] || !local_is_replica(up->dir, (uint16_t)(up->port + i)))
             continue;
-        up->former[i].has_crashed = local_has_crashed(up->dir, port);
-        if (!local_copy_create(&up->former[i].copy, up->dir, port, &error))
-            return cli_fail(up->cli, CLI_PROBLEM, "node %u was not started: %s", port, error.text);
-        if (local_is_replica(up->dir, port) && !(has_started = up_start_node(up, i)))
-            return CLI_PROBLEM;
+        if (!up_start_node(up, i))
+            return false;
+        has_started = true;
     }
-    return !has_started || up_count_keys(up) != NULL ? CLI_DONE : CLI_NO_CONNECTION;
+    return !has_started || up_model(up) != NULL;
 }
 
-/* As up_check_restart, but the replica may have just loaded its files, too. So the RDB file of a
- * clean shutdown is good enough. */
-static bool up_check_primary(const struct up *up, int64_t i, struct error *error)
-{
-    uint16_t port = (uint16_t)(up->port + i);
-    return up->cli->model == NULL ||
-           (!up->former[i].has_crashed && local_loads_rdb(up->dir, port)) ||
-           up_check_restart(up->cli->model, &up->nodes[i], up->dir, port, error);
-}
-
-/* Returns an exit code. If that is CLI_DONE, the model is up to date. */
-static int up_start_nodes(struct up *up)
+static bool up_start_nodes(struct up *up)
 {
     struct cli *cli = up->cli;
     struct error refusal = { "" };
-    bool is_slotd = strncmp(basename(up->server), "slotd", strlen("slotd")) == 0;
-    int code = is_slotd ? CLI_DONE : up_start_replicas(up);
-    for (int64_t i = 0; i < up->count && code == CLI_DONE; i++)
+    bool is_careful = up->copy[0] != '\0';
+    if (is_careful && !up_start_replicas(up))
+        return false;
+    for (int64_t i = 0; i < up->count; i++) {
+        uint16_t port = (uint16_t)(up->port + i);
         if (up->running[i])
-            cli_print(cli, "%lld is already running\n", (long long)(up->port + i));
-        else if (!up->started[i] && (is_slotd || up_check_primary(up, i, &refusal)))
-            code = up_start_node(up, i) ? CLI_DONE : CLI_PROBLEM;
-    if (code == CLI_DONE && up_count_keys(up) == NULL)
-        return CLI_NO_CONNECTION;
-    return code == CLI_DONE && refusal.text[0] != '\0'
-               ? cli_fail(cli, CLI_PROBLEM, "not all nodes were started: %s", refusal.text)
-               : code;
+            cli_print(cli, "%u is already running\n", port);
+        if (up->running[i] || up->started[i])
+            continue;
+        bool is_refused = is_careful && cli->model != NULL && local_starts_empty(up->dir, port) &&
+                          !up_check_restart(cli->model, &up->nodes[i], up->dir, port, &refusal);
+        if (!is_refused && !up_start_node(up, i))
+            return false;
+    }
+    if (refusal.text[0] != '\0')
+        cli_fail(cli, CLI_PROBLEM, "not all nodes were started: %s", refusal.text);
+    return refusal.text[0] == '\0';
 }
 
-/* Deletes the copies that have nothing to add, and names the others. After a crash, the numbers of
- * keys don't show that, because the node may not have loaded its newest file. Returns `code`, or an
- * error if a node has lost most of its keys. */
-static int up_settle_copies(struct up *up, int code)
+/* Fails if keys that slotctl has seen earlier are missing since that time. */
+static int up_check_losses(struct up *up, int64_t since)
 {
-    bool is_up = code == CLI_DONE;
-    for (int64_t i = 0; i < up->count; i++) {
-        struct up_former *former = &up->former[i];
-        long long port = up->port + i;
-        const struct model_figures *now = former->is_counted ? up_find_figures(up, i, true) : NULL;
-        bool has_fewer = now != NULL && now->keys < former->keys;
-        struct format before, after;
-        if (!up->started[i] || (now != NULL && !has_fewer && !former->has_crashed))
-            local_copy_delete(&former->copy);
-        if (former->copy.path[0] == '\0')
-            continue;
-        if (!has_fewer) {
-            cli_announce(
-                up->cli, "the previous files of %lld are kept in %s", port, former->copy.path);
-            continue;
-        }
-        cli_announce(up->cli,
-            "warning: %lld had %s in its files, but its shard now has %s. The files are kept in %s",
-            port, format_keys(&before, former->keys), format_count(&after, now->keys),
-            former->copy.path);
-        if (is_up && 2 * now->keys < former->keys - former->expires)
-            code = cli_fail(up->cli, CLI_PROBLEM,
-                "the cluster is up, but lacks keys that were in these files. Unless clients have "
-                "deleted them, add them with slotctl restore FILE --missing");
-    }
-    return code;
+    char why[sizeof up->cli->error];
+    if (cli_check_losses(up->cli, since) == CLI_DONE)
+        return CLI_DONE;
+    memcpy(why, up->cli->error, sizeof why);
+    return cli_fail(up->cli, CLI_PROBLEM,
+        "the cluster is up, but %.500s\nThe copy may have these keys: slotctl restore %.300s/PORT "
+        "--missing",
+        why, up->copy);
 }
 
 static int up_start(struct up *up)
@@ -457,12 +420,16 @@ static int up_start(struct up *up)
             (long long)up->replicas, up->replicas == 1 ? "" : "s");
         return CLI_DONE;
     }
-    code = up_start_nodes(up);
-    if (code != CLI_DONE)
-        return code;
-    if (up_is_cluster(up, cli->model))
-        return up_wait_for_cluster(up);
-    return up_create_cluster(up);
+    int64_t begun = client_wall_clock();
+    if (up_copy_files(up) != CLI_DONE || !up_start_nodes(up))
+        return CLI_PROBLEM;
+    struct model *model = up_model(up);
+    if (model == NULL)
+        return CLI_NO_CONNECTION;
+    if (!up_is_cluster(up, model))
+        return up_create_cluster(up);
+    code = up_wait_for_cluster(up);
+    return code == CLI_DONE && up->copy[0] != '\0' ? up_check_losses(up, begun) : code;
 }
 
 /* After a failure: adds to the error how to stop the nodes that were started. */
@@ -499,7 +466,7 @@ static int up_run(struct cli *cli, const struct cli_arguments *arguments)
         return code;
     if (!up_probe(&up))
         return CLI_PROBLEM;
-    code = up_settle_copies(&up, up_start(&up));
+    code = up_start(&up);
     if (code != CLI_DONE)
         up_name_started(&up, code);
     else if (cli->options.client.tls.on && !cli->options.dry_run)
@@ -524,12 +491,12 @@ const struct cli_command up_command = {
         "Intended for tests and for trying things out. Each node keeps its configuration, log and "
         "data in DIR/PORT. Running nodes are left alone, and stopped nodes are restarted with "
         "their data. The command returns when the replicas are in sync.\n"
-        "A Redis or Valkey replica copies its primary even if that has fewer keys. So slotctl "
-        "starts "
-        "such replicas first, and doesn't start a primary without current files if its replica has "
-        "keys. It also keeps the previous files of these servers in DIR/PORT/before-up-*, unless "
-        "the node was shut down cleanly, and its shard has as many keys as it had. Delete "
-        "these directories when you no longer need them.\n"
+        "A Redis or Valkey replica copies its primary even if that has fewer keys. So unless the "
+        "files of these servers are as slotctl down has left them in a healthy cluster, they are "
+        "first copied to "
+        "DIR/before-up-*, which slotctl never deletes. If a replica has keys, its primary isn't "
+        "started without a data file; if that replica was already running, the primary needs an "
+        "append-only file. Other losses are reported if slotctl has seen the keys before.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

@@ -90,7 +90,10 @@ struct finding_text guard_name_protected_nodes(const struct model *model);
 /* Whether the node may write its RDB file. It may not while that file may have keys that its shard
  * has lost, or has moved to a node that has failed. guard_permits includes this. */
 bool guard_check_save(const struct model *model, int node, struct error *error);
-/* The same for a full sync from the node, in which Redis and Valkey may write that file. */
+/* The same, and whether a restart keeps the keys that the node has in the slots of others. The
+ * caller has just counted these. */
+bool guard_check_restart(const struct model *model, int node, struct error *error);
+/* As guard_check_save for a full sync from the node, in which Redis and Valkey may write that file. */
 bool guard_check_snapshot(const struct model *model, int node, struct error *error);
 /* The same for a backup, which is also refused if the node has started empty without loading that
  * file. */

@@ -65,6 +65,12 @@ bool guard_check_strays(const struct model *model, int heir, int primary, struct
                finding_node_name(model, primary).text, format_keys(&keys, strays));
 }
 
+bool guard_check_restart(const struct model *model, int node, struct error *error)
+{
+    return guard_check_hidden(model, node, error) && guard_check_strays(model, node, node, error) &&
+           guard_check_save(model, node, error);
+}
+
 /* Clients find the keys of an open slot only as long as both ends know of the move, and of each
  * other. A lost node is left to the recovery of its shard. */
 bool guard_check_retire(const struct model *model, int node, struct error *error)
@@ -83,8 +89,7 @@ bool guard_check_retire(const struct model *model, int node, struct error *error
             "counted: try again when that has ended",
             finding_node_name(model, node).text);
     int primary = guard_primary_of(model, node);
-    return guard_check_hidden(model, node, error) && guard_check_strays(model, node, node, error) &&
-           guard_check_save(model, node, error) &&
+    return guard_check_restart(model, node, error) &&
            (primary == MODEL_NOBODY || guard_check_snapshot(model, primary, error));
 }
 

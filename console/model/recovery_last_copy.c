@@ -106,8 +106,8 @@ static bool recovery_has_loaded_earlier_history(
 
 /* Whether the primary has been restarted without writes that it had sent to the replica. A replica
  * of slotd says so. Otherwise, the primary knows where in the stream the file that it has loaded
- * ends. If the rest of the stream has a length that PINGs alone can have, at no more than one per
- * second, the file must also have had fewer keys. */
+ * ends. If the rest of the stream has a length that PINGs alone can have, the file must also have
+ * had fewer keys. */
 static bool recovery_has_gone_back(
     const struct model_node *primary_node, const struct model_node *replica_node)
 {
@@ -119,13 +119,10 @@ static bool recovery_has_gone_back(
         (primary->loaded_keys >= 0 && primary->loaded_keys < replica->keys - replica->expires) ||
         (primary->keys < replica->keys &&
             primary->keys - primary->expires < replica->keys - replica->expires);
-    bool may_be_pings =
-        heartbeat_may_explain(missed) ||
-        (missed % HEARTBEAT_BYTES == 0 && missed / HEARTBEAT_BYTES <= replica->uptime);
     return recovery_reports_lost_writes(replica) ||
            recovery_has_loaded_earlier_history(primary, replica) ||
            recovery_count_beyond_aof(primary_node, replica->replid, replica->offset) > 0 ||
-           (missed > 0 && was_restarted && (!may_be_pings || had_fewer));
+           (missed > 0 && was_restarted && (missed % HEARTBEAT_BYTES != 0 || had_fewer));
 }
 
 bool recovery_has_replayed_all(const struct model_node *primary, const struct model_node *replica)

@@ -186,6 +186,12 @@ bool local_has_aof(const char *dir, uint16_t port)
            local_path(dir, port, name, path, NULL) && access(path, F_OK) == 0;
 }
 
+bool local_exists(const char *dir, uint16_t port)
+{
+    char path[LOCAL_PATH_MAX];
+    return local_path(dir, port, "node.conf", path, NULL) && !path_is_missing(path);
+}
+
 bool local_is_replica(const char *dir, uint16_t port)
 {
     char name[VALUE_MAX] = "nodes.conf", path[LOCAL_PATH_MAX], line[LOCAL_PATH_MAX];
@@ -199,18 +205,15 @@ bool local_is_replica(const char *dir, uint16_t port)
     return is_replica;
 }
 
-bool local_has_crashed(const char *dir, uint16_t port)
+bool local_starts_empty(const char *dir, uint16_t port)
 {
-    char path[LOCAL_PATH_MAX];
-    return local_path(dir, port, "node.pid", path, NULL) && !path_is_missing(path);
-}
-
-bool local_loads_rdb(const char *dir, uint16_t port)
-{
-    char name[VALUE_MAX] = "dump.rdb", path[LOCAL_PATH_MAX];
-    local_read_setting(dir, port, "dbfilename", name);
-    return !local_may_enable_aof(dir, port) && local_path(dir, port, name, path, NULL) &&
-           access(path, F_OK) == 0;
+    char value[VALUE_MAX] = "", name[VALUE_MAX] = "dump.rdb", path[LOCAL_PATH_MAX];
+    if (!local_read_setting(dir, port, "appendonly", value))
+        return false;
+    if (bytes_is(bytes_of(value), "yes"))
+        return !local_has_aof(dir, port);
+    return local_read_setting(dir, port, "dbfilename", name) &&
+           local_path(dir, port, name, path, NULL) && path_is_missing(path);
 }
 
 /* --- asking a node --- */
@@ -586,7 +589,6 @@ static int local_compare_ports(const void *a, const void *b)
 
 bool local_list(const char *dir, uint16_t *ports, size_t *count, struct error *error)
 {
-    char path[LOCAL_PATH_MAX];
     const struct dirent *entry;
     int failure = 0;
     DIR *folder = opendir(dir);
@@ -599,7 +601,7 @@ bool local_list(const char *dir, uint16_t *ports, size_t *count, struct error *e
     while ((entry = path_next_entry(folder, &failure)) != NULL && *count < LOCAL_NODES_MAX) {
         uint64_t port;
         if (number_parse_unsigned(bytes_of(entry->d_name), &port) && port > 0 && port <= 65535 &&
-            local_path(dir, (uint16_t)port, "node.conf", path, NULL) && !path_is_missing(path))
+            local_exists(dir, (uint16_t)port))
             ports[(*count)++] = (uint16_t)port;
     }
     closedir(folder);

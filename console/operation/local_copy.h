@@ -1,19 +1,19 @@
-/* A copy of the data files that a stopped node on this machine has. Redis and Valkey replace these
- * files in a full resynchronization, whatever the primary has. They do so by renaming and deleting,
- * so the copy consists of hard links, and takes no time or space until then. */
+/* A copy of the nodes' directories from before a restart. Redis and Valkey replace their files in a
+ * full resynchronization, whatever the primary has, and truncate an append-only file that seems
+ * incomplete. The copy isn't needed if the files are exactly as slotctl down has left them. */
 #ifndef CONSOLE_OPERATION_LOCAL_COPY_H
 #define CONSOLE_OPERATION_LOCAL_COPY_H
 
 #include "console/operation/local.h"
 
-struct local_copy {
-    char path[LOCAL_PATH_MAX]; /* DIR/PORT/before-up-DATE-TIME-XXXXXX; empty: there is no copy */
-};
-
-/* Copies the files of DIR/PORT and of its subdirectories, except for node.* and earlier copies.
- * Makes no copy if the node has never run, or after a failure. */
+/* Records in DIR/stopped that all nodes were in sync, have saved their data, and have stopped. A failure only
+ * causes an unnecessary copy. */
+void local_copy_note_stop(const char *dir);
+/* Whether no file of any node has changed since then. */
+bool local_copy_is_needless(const char *dir);
+/* Copies DIR/PORT for at most LOCAL_NODES_MAX ports to a new directory DIR/before-up-DATE-TIME-XXXXXX,
+ * and writes its name to `path`, which has LOCAL_PATH_MAX bytes. A failure leaves no copy. */
 bool local_copy_create(
-    struct local_copy *copy, const char *dir, uint16_t port, struct error *error);
-void local_copy_delete(struct local_copy *copy);
+    const char *dir, const uint16_t *ports, size_t count, char *path, struct error *error);
 
 #endif

@@ -192,6 +192,7 @@ static int start_with_keys(void)
             port + i);
     cr_assert_eq(slotctl("up --dir nodes --port %d --server '%s'", port, server_path()), 0, "%s",
         slotctl_output);
+    shell_run(20000, NULL, "rm -r nodes/before-up-*");
     struct client *primary = client_open(port);
     for (int i = 0; i < KEYS; i++)
         client_expect(primary, "OK", "SET {b}%d value", i);
@@ -203,7 +204,7 @@ static int start_with_keys(void)
 
 static bool has_copy(void)
 {
-    return shell_run(20000, NULL, "ls -d nodes/*/before-up-*") == 0;
+    return shell_run(20000, NULL, "ls -d nodes/before-up-*") == 0;
 }
 
 static void a_replica_does_not_copy_a_primary_that_has_lost_its_files(void)
@@ -223,22 +224,67 @@ static void a_replica_does_not_copy_a_primary_that_has_lost_its_files(void)
     cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
 }
 
-static void the_files_of_a_replica_outlive_an_outdated_primary(void)
+static void outlive_outdated_primary(bool replica_runs)
 {
     int port = start_with_keys();
-    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    if (replica_runs) {
+        wait_until(SLOTCTL_LIMIT_MS,
+            shell_run(20000, NULL, "redis-cli -p %d INFO | grep aof_rewrite_in_progress:0",
+                port + 3) == 0);
+        slotctl("-p %d --yes config set cluster-replica-no-failover yes", port);
+        slotctl("-p %d check", port);
+        shell_run(20000, NULL, "redis-cli -p %d SHUTDOWN", port);
+        wait_until(20000, !file_exists(scratch_path(scratch_printf("nodes/%d/node.pid", port))));
+    } else {
+        cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    }
     shell_run(20000, NULL, "truncate -s 0 nodes/%d/appendonlydir/*.incr.aof", port);
-    shell_run(20000, NULL, "echo 1 >nodes/%d/node.pid", port + 1); /* as after a crash */
-    cr_expect(slotctl("up --dir nodes") == 1 &&
-                  slotctl_printed(scratch_printf("%d had %d keys in its files", port + 3, KEYS)) &&
-                  slotctl_printed(scratch_printf("previous files of %d", port + 1)),
+    cr_expect(slotctl("up --dir nodes") == 1 && slotctl_printed("The copy may have these keys"),
         "%s", slotctl_output);
     cr_assert_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
     struct node *reader = node_prepare("appendonly yes\n");
     shell_run(
-        20000, NULL, "cp -r nodes/%d/before-up-*/appendonlydir %s", port + 3, node_folder(reader));
+        20000, NULL, "cp -r nodes/before-up-*/%d/appendonlydir %s", port + 3, node_folder(reader));
     node_launch(reader);
     cr_expect_eq(node_integer(reader, "DBSIZE"), KEYS);
+}
+
+static void the_files_of_a_replica_outlive_an_outdated_primary(void)
+{
+    outlive_outdated_primary(false);
+}
+
+Test(console_up, the_files_of_a_running_replica_are_copied, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    outlive_outdated_primary(true);
+}
+
+Test(console_up, the_files_are_copied_if_a_replica_was_disconnected_at_the_stop, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    int port = start_with_keys();
+    struct client *replica = client_open(port + 3);
+    client_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    client_expect(replica, "1", "CLIENT KILL TYPE master");
+    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    cr_expect(slotctl("up --dir nodes") == 0 && has_copy(), "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+}
+
+Test(console_up, down_refuses_if_valkey_would_delete_keys_in_the_restart, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    int port = start_with_keys();
+    struct client *other = client_open(port + 1);
+    client_expect(other, "OK", "CLUSTER SETSLOT 0 IMPORTING %s",
+        client_text(client_open(port), "CLUSTER MYID"));
+    client_expect(other, "OK", "ASKING");
+    client_expect(other, "OK", "SET {06S} value");
+    client_expect(other, "OK", "CLUSTER SETSLOT 0 STABLE");
+    cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("Valkey deletes such keys"),
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
 }
 
 #define TEST_REDIS_AND_VALKEY(name)                                                                \
