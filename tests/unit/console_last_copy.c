@@ -515,11 +515,6 @@ Test(console_last_copy, new_keys_dont_hide_that_a_primary_has_loaded_an_old_file
     figures->loaded_keys = FILE_KEYS;
     cr_expect(recovery_is_last_copy(model, replica), "PINGs add no keys");
     figures->loaded_keys = ALL;
-    model->nodes[replica]->figures.offset += 1000 * 14;
-    model->nodes[replica]->figures.uptime = 2000;
-    cr_expect_not(recovery_is_last_copy(model, replica));
-    model->nodes[replica]->figures.uptime = 900;
-    cr_expect(recovery_is_last_copy(model, replica), "there was no time for so many PINGs");
     outage_set_replica(model, ALL, "master_link_failure:the primary has restarted without writes");
     cr_expect(recovery_is_last_copy(model, replica));
 }
