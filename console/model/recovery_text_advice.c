@@ -140,9 +140,17 @@ bool recovery_check_hanging_node(const struct model *model, int index, struct er
 {
     const struct model_node *node = model->nodes[index];
     int primary = node->shard >= 0 ? model->shards[node->shard].primary : MODEL_NOBODY;
-    const char *why = primary != MODEL_NOBODY && recovery_may_hang_with_keys(model, index)
-                          ? recovery_explain_lack(model, index, primary)
-                          : NULL;
+    if (!recovery_may_hang_with_keys(model, index))
+        return true;
+    const char *why = primary != MODEL_NOBODY ? recovery_explain_lack(model, index, primary) : NULL;
+    /* Redis 7.0 doesn't report the shard of a former primary, so it may be any. */
+    for (int i = 0; i < (int)model->node_count && primary == MODEL_NOBODY; i++) {
+        const struct model_node *other = model->nodes[i];
+        if (other->slot_count > 0 && (other->has_lost_keys || other->has_pending_loss)) {
+            primary = i;
+            why = "may have lost keys";
+        }
+    }
     return why == NULL ||
            error_set(error,
                "%s may only be hanging, and may have the last copy of some keys, because %s %s. To "
