@@ -4,6 +4,7 @@
 #include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/model/recovery_backup.h"
+#include "console/model/takeover.h"
 #include <string.h>
 
 enum {
@@ -399,24 +400,6 @@ static void findings_find_equal_epochs(
     }
 }
 
-/* Valkey up to 9.1 ignores a primary that becomes a replica in its own shard, if that lowers its
- * config epoch. This happens after CLUSTER RESET, unless the node has announced a new shard ID. */
-static bool findings_ignores_role(const struct model *model, int viewer, int replica, int primary)
-{
-    const struct model_view_line *line = model_find_line(model, viewer, replica);
-    return model->nodes[viewer]->contact == MODEL_ANSWERED && line != NULL &&
-           (line->node->flags & NODE_PRIMARY) && line->node->range_count == 0 &&
-           line->node->config_epoch > model->nodes[primary]->config_epoch &&
-           model_node_is_valkey(model->nodes[viewer]);
-}
-
-/* With a new config epoch, such a node can reclaim a slot that its target has just taken. */
-static bool findings_gives_slots(const struct model_node *node)
-{
-    return node->view.move_count > 0 || node->figures.exporting_slots > 0 ||
-           node->figures.export_memory > 0;
-}
-
 static void findings_find_disputed_roles(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -426,7 +409,7 @@ static void findings_find_disputed_roles(
                           ? model_find_id(model, &node->primary)
                           : MODEL_NOBODY;
         for (int viewer = 0; primary != MODEL_NOBODY && viewer < (int)model->node_count; viewer++) {
-            if (!findings_ignores_role(model, viewer, i, primary))
+            if (!takeover_ignores_replica(model, viewer, node, model->nodes[primary]))
                 continue;
             struct finding *finding = finding_add(findings, row, model, i,
                 "%s is a replica of %s, but %s lists it as a primary, and won't vote for it",
@@ -434,10 +417,6 @@ static void findings_find_disputed_roles(
                 finding_node_name(model, viewer).text);
             if (model_node_is_lost(model->nodes[primary]))
                 finding_advise(finding, "follow the advice for slots-not-served");
-            else if (findings_gives_slots(model->nodes[primary]))
-                finding_advise(finding,
-                    "run slotctl fix when its primary has no open or migrating slots: until then, "
-                    "the repair could delete keys");
             else
                 finding_set_repair(finding, model, REPAIR_EPOCH, primary);
             break;

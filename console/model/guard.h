@@ -151,6 +151,9 @@ bool guard_check_one_cluster(const struct model *model, struct error *error);
 struct finding_text guard_describe_claims(
     const struct model *model, const struct guard_request *request);
 
+/* Fails if the node is giving slots away, and would announce a new config epoch with them. */
+bool guard_check_new_epoch(const struct model *model, int index, struct error *error);
+
 /* --- parts of guard_permits, for guard*.c only; nodes are indexes in the model --- */
 
 /* The primary of a replica; MODEL_NOBODY if the node is none, or the model lacks its primary. */

@@ -166,6 +166,20 @@ bool guard_check_claims(
                error, "%s: resolve slots-claimed-twice first, as slotctl check advises", risk.text);
 }
 
+bool guard_check_new_epoch(const struct model *model, int index, struct error *error)
+{
+    const struct model_node *node = model->nodes[index];
+    bool gives_slots = node->figures.exporting_slots > 0 || node->figures.export_memory > 0;
+    for (size_t i = 0; i < node->view.move_count; i++)
+        gives_slots |= !node->view.moves[i].importing;
+    return !gives_slots || model_node_is_slotd(node) ||
+           error_set(error,
+               "%s is migrating slots. With a new config epoch, it could reclaim one whose keys "
+               "have moved, and these would be deleted. Wait until the move has ended, or run "
+               "slotctl fix slots-open",
+               finding_node_name(model, index).text);
+}
+
 static bool guard_wants_any(const struct model_node *node, const struct slot_set *slots)
 {
     struct slot_set claimed = model_view_slots(&node->view, &node->id);

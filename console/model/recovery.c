@@ -624,15 +624,19 @@ static bool recovery_refuses_force(const struct model_node *replica)
 }
 
 /* slotd doesn't vote for a replica with offset 0 if its primary had a higher one. Redis and Valkey
- * announce that offset after loading an append-only file, for example. */
+ * announce that offset after loading an append-only file, for example. Valkey doesn't vote for a
+ * replica that it ignores. */
 static bool recovery_is_denied_votes(
     const struct model *model, const struct model_node *primary, const struct model_node *replica)
 {
     bool has_slotd_voter = false;
-    for (size_t i = 0; i < model->node_count; i++)
-        has_slotd_voter |= model->nodes[i]->slot_count > 0 &&
-                           !model_node_is_lost(model->nodes[i]) &&
-                           model_node_is_slotd(model->nodes[i]);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        if (model->nodes[i]->slot_count == 0 || model_node_is_lost(model->nodes[i]))
+            continue;
+        if (takeover_ignores_replica(model, i, replica, primary))
+            return true;
+        has_slotd_voter |= model_node_is_slotd(model->nodes[i]);
+    }
     bool had_offset =
         recovery_last_known(primary).offset > 0 || model_shards_offset(model, &primary->id) > 0;
     return has_slotd_voter && !model_node_is_slotd(replica) && replica->figures_at != 0 &&

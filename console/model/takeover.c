@@ -209,3 +209,14 @@ bool takeover_is_overdue(const struct model *model, const struct model_node *pri
     return is_down && primary->contact >= MODEL_NO_ANSWER &&
            takeover_has_majority(model, primary) && takeover_time_left(model, primary) == 0;
 }
+
+bool takeover_ignores_replica(const struct model *model, int viewer,
+    const struct model_node *replica, const struct model_node *primary)
+{
+    const struct model_node *node = model->nodes[viewer];
+    if (node->contact != MODEL_ANSWERED || !node->has_view || !model_node_is_valkey(node))
+        return false;
+    const struct model_view_line *line = model_view_find(&node->view, &replica->id, 0);
+    return line != NULL && (line->node->flags & NODE_PRIMARY) && line->node->range_count == 0 &&
+           line->node->config_epoch > primary->config_epoch;
+}

@@ -12,6 +12,11 @@
 bool takeover_can_be_elected(const struct model *model, const struct model_node *primary);
 /* How many more primaries would have to vote for that; 0 or less: none. */
 int takeover_count_missing_votes(const struct model *model, const struct model_node *primary);
+/* Whether the viewer lists the replica as a primary, and ignores its messages. Valkey up to 9.1 does
+ * so if a primary becomes a replica in its own shard with a lower config epoch. That happens after
+ * CLUSTER RESET, unless the node has announced a new shard ID. */
+bool takeover_ignores_replica(const struct model *model, int viewer,
+    const struct model_node *replica, const struct model_node *primary);
 /* False if the replica certainly doesn't start an election by itself. */
 bool takeover_may_stand(const struct model_node *replica);
 /* Whether it probably does: its data is also recent enough for cluster-replica-validity-factor. */

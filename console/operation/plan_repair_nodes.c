@@ -65,10 +65,13 @@ bool plan_repair_epoch(const struct repair *repair)
     int node = model_find_id(repair->model, &repair->finding->repair_node);
     if (node == MODEL_NOBODY || model_node_is_lost(repair->model->nodes[node]))
         return error_set(repair->error, "the node doesn't answer");
-    if (!plan_repair_check_claims(repair, GUARD_RAISE_EPOCH))
+    bool is_optional = repair->finding->slots == NULL;
+    if ((is_optional && !guard_check_new_epoch(repair->model, node, repair->error)) ||
+        !plan_repair_check_claims(repair, GUARD_RAISE_EPOCH))
         return false;
-    plan_add_step(repair->plan, PLAN_BUMP_EPOCH, plan_add_node(repair->plan, repair->model, node),
-        PLAN_NO_NODE);
+    int bumped = plan_add_node(repair->plan, repair->model, node);
+    plan_add_step(repair->plan, PLAN_BUMP_EPOCH, bumped, PLAN_NO_NODE)->is_optional_bump =
+        is_optional;
     return true;
 }
 

@@ -108,6 +108,9 @@ static bool step_guard_permits(
             return error_set(error, "%s has been added to another shard since the plan was made",
                 step_node_name(operation, step->node));
     }
+    if (step->is_optional_bump &&
+        !guard_check_new_epoch(operation->options.model, request.node, error))
+        return false;
     return guard_permits(operation->options.model, &request, error) &&
            (step->kind != PLAN_RESET || step->accepts_loss ||
                guard_check_files(operation->options.model, request.node, error));

@@ -299,6 +299,12 @@ Test(versions, a_replica_that_valkey_lists_as_a_primary_is_repaired, LONG_TEST)
     struct node *replica = rejoin_valkey(&cluster, "redis-server");
     const char *options = scratch_printf("-p %d", cluster_first_port(cluster));
     wait_until(60000, slotctl_finds(options, "role-disputed", "warning", "lists it as a primary"));
+    struct node *primary = cluster->nodes[0];
+    slotctl_hold(scratch_printf("%s fix role-disputed", options));
+    node_expect(primary, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(cluster->nodes[1]));
+    cr_expect(
+        slotctl_release() == 1 && slotctl_printed("is migrating slots"), "%s", slotctl_output);
+    node_expect(primary, "OK", "CLUSTER SETSLOT 0 STABLE");
     slotctl("%s fix role-disputed --yes", options);
     for (int i = 0; i < 2; i++)
         cr_expect(cluster_sees(cluster->nodes[i], replica, "slave"), "%s", slotctl_output);
