@@ -321,19 +321,25 @@ static void step_slot_on_target_told(
 }
 
 /* Tells the target the owner of the slots that it is importing, and that this step has yet to
- * begin. A failure shows when MIGRATE keeps getting CLUSTERDOWN. */
+ * begin, or that another interrupted move has opened at the source's predecessor. A failure shows when MIGRATE keeps getting CLUSTERDOWN. */
 static void step_slot_tell_target_of_rest(struct operation *operation)
 {
     struct step_move *move = operation->move;
-    const struct model_node *target = step_node_in_model(operation, move->target);
+    const struct model_node *source = step_node_in_model(operation, move->source),
+                            *target = step_node_in_model(operation, move->target);
     if (move->target_told || target == NULL)
         return;
     move->target_told = true;
     const struct model_view *view = &target->view;
+    bool is_redis = !model_node_is_slotd(target) && !model_node_is_valkey(target);
     for (size_t i = 0; i < view->move_count; i++) {
         char number[8];
-        snprintf(number, sizeof number, "%u", view->moves[i].slot);
-        if (view->moves[i].importing && slot_set_has(&move->left, view->moves[i].slot))
+        unsigned slot = view->moves[i].slot;
+        bool is_abandoned = source != NULL && is_redis && slot_set_has(&source->slots, slot) &&
+                            !slot_set_has(step_current(operation)->slots, slot) &&
+                            !node_id_equal(&view->moves[i].peer, &source->id);
+        snprintf(number, sizeof number, "%u", slot);
+        if (view->moves[i].importing && (slot_set_has(&move->left, slot) || is_abandoned))
             step_ask_words(operation, move->target, step_ignore_reply, NULL, "CLUSTER", "SETSLOT",
                 number, "NODE", step_slot_node_id(operation, move->source), NULL);
     }

@@ -533,12 +533,17 @@ Test(move_counts, a_move_whose_source_fails_over_warns_that_redis_may_be_down, L
     start_move(slotctl_add_ballast(cluster, 0));
     wait_until(30000, node_integer(target, "DBSIZE") > 300);
     kill(pid, SIGSTOP);
+    /* Another move to the same target is interrupted, too. */
+    node_expect(target, "OK", "CLUSTER SETSLOT 8000 IMPORTING %s", node_id(cluster->nodes[0]));
+    node_expect(cluster->nodes[0], "OK", "CLUSTER SETSLOT 8000 MIGRATING %s", node_id(target));
     /* Redis abandons a manual failover after five seconds, and doesn't repeat it. */
     do
         node_text(successor, "CLUSTER FAILOVER");
     while (!wait_at_most(6000, node_has_role(cluster->nodes[0], "slave")));
     finish_move();
     cr_expect(slotctl_printed("may refuse all commands"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --rate 0 --yes resume 1", port), 0, "%s", slotctl_output);
+    cr_expect_not_null(strstr(node_text(target, "CLUSTER NODES"), "[8000-<-"), "it stays open");
 }
 
 /* Returns whether a loss is reported. */
