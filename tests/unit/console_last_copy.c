@@ -3,7 +3,7 @@
 #include "console/model/build.h"
 #include "console/model/clocks.h"
 #include "console/model/guard.h"
-#include "console/model/recovery_backup.h"
+#include "console/model/recovery_text.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/plan_failover.h"
 #include "tests/support/expect_plan.h"
@@ -321,6 +321,39 @@ Test(console_last_copy, a_replica_that_a_silent_majority_may_have_elected_is_not
     plan_free(&plan);
     fake_cluster_kill(model, 7003);
     expect_plan_refused(plan_remove(model, replica, false, &plan, &error), &error, "elected it");
+}
+
+Test(console_last_copy, a_replica_that_valkey_ignores_is_not_asked_to_win_an_election)
+{
+    struct buffer view = {};
+    for (int n = 0; n < 5; n++)
+        buffer_printf(&view, "%s 127.0.0.1:%d@%d %smaster - 0 0 %d connected %s\n",
+            fake_cluster_id(n), 7001 + n, 17001 + n, n == 1 ? "myself," : "", n + 1,
+            (const char *[]){ "0-5460", "5461-10922", "10923-16383", "", "" }[n]);
+    outage_set_replica(model, ALL, "master_link_down_since_seconds:5");
+    fake_cluster_kill(model, 7001);
+    int primary = fake_cluster_find(model, 7001), replica = fake_cluster_find(model, 7005);
+    struct model_node *voter = model->nodes[fake_cluster_find(model, 7002)];
+    strcpy(voter->figures.version, "valkey 9.1.2");
+    cr_expect(recovery_find(model, primary, replica).can_be_elected);
+    struct error error;
+    model_view_free(&voter->view);
+    cr_assert(model_view_parse(buffer_bytes(&view), &voter->view, &error), "%s", error.text);
+    cr_expect_not(recovery_find(model, primary, replica).can_be_elected);
+    buffer_free(&view);
+}
+
+Test(console_last_copy, a_hanging_former_primary_may_have_the_lost_keys_of_any_shard)
+{
+    struct error error;
+    int former = fake_cluster_find(model, 7005);
+    struct model_node *node = model->nodes[former];
+    node->replica = false;
+    node->shard = -1;
+    node->contact = MODEL_NO_ANSWER;
+    cr_expect(recovery_check_hanging_node(model, former, &error), "%s", error.text);
+    model->nodes[fake_cluster_find(model, 7002)]->has_lost_keys = true;
+    cr_expect_not(recovery_check_hanging_node(model, former, &error));
 }
 
 Test(console_last_copy, a_takeover_beside_a_sibling_that_may_have_been_elected_needs_consent)
