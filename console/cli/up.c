@@ -491,12 +491,12 @@ const struct cli_command up_command = {
         "Intended for tests and for trying things out. Each node keeps its configuration, log and "
         "data in DIR/PORT. Running nodes are left alone, and stopped nodes are restarted with "
         "their data. The command returns when the replicas are in sync.\n"
-        "A Redis or Valkey replica copies its primary even if that has fewer keys. So unless the "
-        "files of these servers are as slotctl down has left them in a healthy cluster, they are "
-        "first copied to "
-        "DIR/before-up-*, which slotctl never deletes. If a replica has keys, its primary isn't "
-        "started without a data file; if that replica was already running, the primary needs an "
-        "append-only file. Other losses are reported if slotctl has seen the keys before.\n"
+        "A Redis or Valkey replica copies its primary even if that has fewer keys. So slotctl "
+        "first copies the files of these servers to DIR/before-up-*, unless slotctl down has "
+        "stopped a healthy cluster, and no file has changed since. It never deletes such a copy. "
+        "It doesn't start a primary without a data file if its replica has keys; if that replica "
+        "was already running, the primary needs an append-only file. Other losses are reported if "
+        "slotctl has seen the keys before.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

@@ -291,8 +291,7 @@ static void findings_find_last_copy(
                 "the primary %s restarted without data, and has accepted writes since. Before you "
                 "repair the connection, %s%s. Then add them: %s restore FILE --missing. Existing "
                 "keys keep the primary's values, so keep the copy. %sFinally, restart %s, and let "
-                "it "
-                "synchronize",
+                "it synchronize",
                 recovery_is_restart_certain(primary, model->nodes[i]) ? "was" : "may have been",
                 recovery_advise_on_siblings(model, index, i).text,
                 recovery_backup_describe_memory(model, i).text,

@@ -93,7 +93,7 @@ bool guard_check_save(const struct model *model, int node, struct error *error);
 /* The same, and whether a restart keeps the keys that the node has in the slots of others. The
  * caller has just counted these. */
 bool guard_check_restart(const struct model *model, int node, struct error *error);
-/* As guard_check_save for a full sync from the node, in which Redis and Valkey may write that file. */
+/* guard_check_save for a full sync from the node, in which Redis and Valkey may write its RDB file. */
 bool guard_check_snapshot(const struct model *model, int node, struct error *error);
 /* The same for a backup, which is also refused if the node has started empty without loading that
  * file. */
