@@ -172,7 +172,7 @@ bool guard_check_new_epoch(const struct model *model, int index, struct error *e
     bool gives_slots = node->figures.exporting_slots > 0 || node->figures.export_memory > 0;
     for (size_t i = 0; i < node->view.move_count; i++)
         gives_slots |= !node->view.moves[i].importing;
-    return !gives_slots || model_node_is_slotd(node) ||
+    return !gives_slots ||
            error_set(error,
                "%s is migrating slots. With a new config epoch, it could reclaim one whose keys "
                "have moved, and these would be deleted. Wait until the move has ended, or run "
