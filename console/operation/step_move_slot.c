@@ -320,28 +320,39 @@ static void step_slot_on_target_told(
     step_slot_migrate_failed(slot, failure);
 }
 
-/* Tells the target the owner of the slots that it is importing, and that this step has yet to
- * begin, or that another interrupted move has opened at the source's predecessor. A failure shows when MIGRATE keeps getting CLUSTERDOWN. */
+/* For a slot that another interrupted move has opened at the target: its owner, if that has taken
+ * over from the source of that move; otherwise NULL. Only Redis misses such a failover. */
+static const struct model_node *step_slot_find_new_owner(const struct operation *operation,
+    const struct model_node *target, const struct topology_move *open)
+{
+    const struct model *model = operation->options.model;
+    int owner = model->slots[open->slot].owner;
+    bool is_new = owner != MODEL_NOBODY && model->nodes[owner] != target &&
+                  !node_id_equal(&open->peer, &model->nodes[owner]->id);
+    return is_new && !model_node_is_slotd(target) && !model_node_is_valkey(target) &&
+                   !slot_set_has(step_current(operation)->slots, open->slot)
+               ? model->nodes[owner]
+               : NULL;
+}
+
+/* Tells the target the owners of such slots, and of those that this step has yet to begin. A failure
+ * shows when MIGRATE keeps getting CLUSTERDOWN. */
 static void step_slot_tell_target_of_rest(struct operation *operation)
 {
     struct step_move *move = operation->move;
-    const struct model_node *source = step_node_in_model(operation, move->source),
-                            *target = step_node_in_model(operation, move->target);
+    const struct model_node *target = step_node_in_model(operation, move->target);
     if (move->target_told || target == NULL)
         return;
     move->target_told = true;
-    const struct model_view *view = &target->view;
-    bool is_redis = !model_node_is_slotd(target) && !model_node_is_valkey(target);
-    for (size_t i = 0; i < view->move_count; i++) {
+    for (size_t i = 0; i < target->view.move_count; i++) {
+        const struct topology_move *open = &target->view.moves[i];
+        const struct model_node *owner = step_slot_find_new_owner(operation, target, open);
         char number[8];
-        unsigned slot = view->moves[i].slot;
-        bool is_abandoned = source != NULL && is_redis && slot_set_has(&source->slots, slot) &&
-                            !slot_set_has(step_current(operation)->slots, slot) &&
-                            !node_id_equal(&view->moves[i].peer, &source->id);
-        snprintf(number, sizeof number, "%u", slot);
-        if (view->moves[i].importing && (slot_set_has(&move->left, slot) || is_abandoned))
+        snprintf(number, sizeof number, "%u", open->slot);
+        if (open->importing && (owner != NULL || slot_set_has(&move->left, open->slot)))
             step_ask_words(operation, move->target, step_ignore_reply, NULL, "CLUSTER", "SETSLOT",
-                number, "NODE", step_slot_node_id(operation, move->source), NULL);
+                number, "NODE",
+                owner != NULL ? owner->id.text : step_slot_node_id(operation, move->source), NULL);
     }
 }
 
