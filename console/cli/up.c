@@ -3,8 +3,8 @@
  *
  * A Redis or Valkey replica copies its primary even if that has come back with fewer keys, and only
  * a running node can tell what is in its files. So unless slotctl down has stopped these servers,
- * their files are copied first. Then the replicas start, and a primary that would be empty stays
- * down if its replica has keys. */
+ * their files are copied first. If a primary would start empty, its replicas start
+ * before it, and it stays down if they have keys. */
 #include "console/cli/up.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/create.h"
@@ -336,13 +336,12 @@ static int up_copy_files(struct up *up)
         return CLI_DONE;
     for (int64_t i = 0; i < up->count; i++) {
         uint16_t port = (uint16_t)(up->port + i);
-        if (!up->running[i] && local_exists(up->dir, port)) {
+        if (!up->running[i] && local_exists(up->dir, port))
             ports[count++] = port;
-            starts_primary |= !local_is_replica(up->dir, port);
-        }
+        starts_primary |= !up->running[i] && local_find_primary(up->dir, port) == 0;
     }
     for (int64_t i = 0; i < up->count && starts_primary; i++)
-        if (up->running[i] && local_is_replica(up->dir, (uint16_t)(up->port + i)))
+        if (up->running[i] && local_find_primary(up->dir, (uint16_t)(up->port + i)) != 0)
             ports[count++] = (uint16_t)(up->port + i);
     if (count == 0)
         return CLI_DONE;
@@ -355,12 +354,16 @@ static int up_copy_files(struct up *up)
     return CLI_DONE;
 }
 
-/* Starts the stopped replicas, and polls them. */
+/* Starts the stopped replicas whose primaries would start empty, and polls them. Others could be
+ * elected with outdated data while their primaries wait for their turn. */
 static bool up_start_replicas(struct up *up)
 {
     bool has_started = false;
     for (int64_t i = 0; i < up->count; i++) {
-        if (up->running[i] || !local_is_replica(up->dir, (uint16_t)(up->port + i)))
+        uint16_t primary = local_find_primary(up->dir, (uint16_t)(up->port + i));
+        int64_t index = primary - up->port;
+        if (up->running[i] || index < 0 || index >= up->count || up->running[index] ||
+            !local_starts_empty(up->dir, primary))
             continue;
         if (!up_start_node(up, i))
             return false;
@@ -400,8 +403,8 @@ static int up_check_losses(struct up *up, int64_t since)
         return CLI_DONE;
     memcpy(why, up->cli->error, sizeof why);
     return cli_fail(up->cli, CLI_PROBLEM,
-        "the cluster is up, but %.500s\nThe copy may have these keys: slotctl restore %.300s/PORT "
-        "--missing",
+        "the cluster is up, but %.400s\nThe copy may have these keys: slotctl restore %.300s/PORT "
+        "--missing restores an RDB file, and explains how to convert an append-only file",
         why, up->copy);
 }
 

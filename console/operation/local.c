@@ -3,6 +3,7 @@
  * other process is mistaken for the node, and none is ever stopped by mistake. */
 #include "console/operation/local.h"
 #include "common/address.h"
+#include "common/node_id.h"
 #include "common/number.h"
 #include "common/path.h"
 #include "common/words.h"
@@ -13,6 +14,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
@@ -192,24 +194,38 @@ bool local_exists(const char *dir, uint16_t port)
     return local_path(dir, port, "node.conf", path, NULL) && !path_is_missing(path);
 }
 
-bool local_is_replica(const char *dir, uint16_t port)
+/* Finds the line of nodes.conf that has this text, and writes it to `line`, which has LOCAL_PATH_MAX
+ * bytes. at_start: the line must begin with the text. */
+static bool local_find_member(
+    const char *dir, uint16_t port, const char *text, bool at_start, char *line)
 {
-    char name[VALUE_MAX] = "nodes.conf", path[LOCAL_PATH_MAX], line[LOCAL_PATH_MAX];
+    char name[VALUE_MAX] = "nodes.conf", path[LOCAL_PATH_MAX];
     local_read_setting(dir, port, "cluster-config-file", name);
     FILE *file = local_path(dir, port, name, path, NULL) ? fopen(path, "re") : NULL;
-    bool is_replica = false;
-    while (file != NULL && !is_replica && fgets(line, sizeof line, file) != NULL)
-        is_replica = strstr(line, " myself,slave") != NULL;
+    bool is_found = false;
+    while (file != NULL && !is_found && fgets(line, LOCAL_PATH_MAX, file) != NULL)
+        is_found = at_start ? strstr(line, text) == line : strstr(line, text) != NULL;
     if (file != NULL)
         fclose(file);
-    return is_replica;
+    return is_found;
+}
+
+uint16_t local_find_primary(const char *dir, uint16_t port)
+{
+    char line[LOCAL_PATH_MAX], id[NODE_ID_LEN + 1];
+    uint16_t primary;
+    bool is_found = local_find_member(dir, port, " myself,slave", false, line) &&
+                    sscanf(line, "%*s %*s %*s %40s", id) == 1 &&
+                    local_find_member(dir, port, id, true, line) &&
+                    sscanf(line, "%*s %*[^:]:%" SCNu16, &primary) == 1;
+    return is_found ? primary : 0;
 }
 
 bool local_starts_empty(const char *dir, uint16_t port)
 {
     char value[VALUE_MAX] = "", name[VALUE_MAX] = "dump.rdb", path[LOCAL_PATH_MAX];
     if (!local_read_setting(dir, port, "appendonly", value))
-        return false;
+        return !local_exists(dir, port);
     if (bytes_is(bytes_of(value), "yes"))
         return !local_has_aof(dir, port);
     return local_read_setting(dir, port, "dbfilename", name) &&

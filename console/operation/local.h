@@ -33,12 +33,12 @@ pid_t local_find_process(const char *dir, uint16_t port);
 bool local_may_enable_aof(const char *dir, uint16_t port);
 /* Whether appendonly is enabled there, and the manifest of the append-only file exists. */
 bool local_has_aof(const char *dir, uint16_t port);
-/* Whether the file that it would load is known to be missing. */
+/* Whether its node.conf, or the data file that it would load, is known to be missing. */
 bool local_starts_empty(const char *dir, uint16_t port);
 /* Whether DIR/PORT has a node.conf. */
 bool local_exists(const char *dir, uint16_t port);
-/* Whether its nodes.conf says that it is a replica. */
-bool local_is_replica(const char *dir, uint16_t port);
+/* The port of its primary according to its nodes.conf; 0: it is no replica. */
+uint16_t local_find_primary(const char *dir, uint16_t port);
 /* Finds out whether the node of DIR/PORT runs. False and an error where something else uses its
  * port or its bus port. */
 bool local_probe(

@@ -224,6 +224,25 @@ static void a_replica_does_not_copy_a_primary_that_has_lost_its_files(void)
     cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
 }
 
+Test(console_up, no_empty_node_replaces_a_primary_whose_directory_is_lost, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    int port = start_with_keys();
+    shell_run(20000, NULL, "rm -r nodes/%d/appendonlydir", port);
+    cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("is missing"), "%s",
+        slotctl_output);
+    cr_assert_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
+    shell_run(20000, NULL, "rm -r nodes/%d", port);
+    cr_expect(
+        slotctl("up --dir nodes --port %d", port) == 1 && slotctl_printed("could lose its keys"),
+        "%s", slotctl_output);
+    cr_expect(strstr(slotctl_output, scratch_printf("%d started", port + 1)) <
+                  strstr(slotctl_output, scratch_printf("%d started", port + 4)),
+        "other replicas start after their primaries: %s", slotctl_output);
+    cr_expect_eq(client_integer(client_open(port + 3), "DBSIZE"), KEYS);
+    cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
+}
+
 static void outlive_outdated_primary(bool replica_runs)
 {
     int port = start_with_keys();
