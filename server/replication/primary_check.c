@@ -228,15 +228,15 @@ static enum identity primary_check_identity(struct primary_link *link, struct er
     return IDENTITY_STRANGER;
 }
 
-/* Whether the primary may still be running, according to its links on the cluster bus. If it has
- * crashed, the outbound link breaks with the next PING at the latest. An inbound link can outlast
- * its host, so it counts only if it is new, or while the outbound one is being reopened. */
-static bool primary_check_is_on_bus(const struct primary_link *link)
+/* If the primary has crashed, the outbound link breaks with the next PING at the latest. An inbound
+ * link can outlast its host, so it counts only if it is new, or while the outbound one is being
+ * reopened. */
+bool primary_check_is_on_bus(const struct primary_link *link)
 {
     int64_t received = primary_check_received_ms(link);
     const struct cluster_view *view = current_view_hold();
     bool is_on_bus = false;
-    for (size_t i = 0; i < view->link_count; i++) {
+    for (size_t i = 0; view && i < view->link_count; i++) {
         const struct cluster_view_link *bus = &view->links[i];
         const struct cluster_view_node *node = &view->nodes[bus->node];
         bool is_overdue = node->ping_sent != 0 && clock_unix_ms() - node->ping_sent > BUS_NEWS_MS;
