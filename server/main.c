@@ -10,6 +10,7 @@
 #include "server/command/shutdown.h"
 #include "server/config/config.h"
 #include "server/dispatch/block.h"
+#include "server/dispatch/block_queue.h"
 #include "server/dispatch/dispatch.h"
 #include "server/dispatch/evict.h"
 #include "server/dispatch/expire_cycle.h"
@@ -225,6 +226,7 @@ static void main_exit(int status)
 {
 #ifdef SLOTD_SANITIZE
     thread_pool_finish();
+    block_queue_free_tables(store);
     store_destroy(store); /* or the address sanitizer would report all keys as leaks */
     while (lazy_pending() > 0)
         usleep(1000);

@@ -127,6 +127,18 @@ void block_queue_visit(
             visit(queue, arg);
 }
 
+void block_queue_free_tables(struct store *store)
+{
+    for (unsigned database = 0; all_queues > 0 && database < store_databases(store); database++) {
+        for (unsigned number = 0; number < SLOT_COUNT; number++) {
+            struct block_table *table = store_slot(store, database, number)->blocked;
+            if (table)
+                free(table->chains);
+            free(table);
+        }
+    }
+}
+
 void block_queue_append_info(struct buffer *out)
 {
     buffer_printf(out, "total_blocking_keys:%zu\r\ntotal_blocking_keys_on_nokey:%zu\r\n",

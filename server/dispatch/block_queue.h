@@ -46,5 +46,8 @@ void block_queue_visit(
     struct slot *slot, void (*visit)(struct block_queue *queue, void *arg), void *arg);
 /* Appends the fields of INFO that count the queues. Needs no lock. */
 void block_queue_append_info(struct buffer *out);
+/* Frees the slots' tables, but not the queues in them, just before store_destroy. A waiter that a
+ * script has kept from leaving its queues stays in them if its worker ends first. */
+void block_queue_free_tables(struct store *store);
 
 #endif
