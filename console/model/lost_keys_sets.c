@@ -65,6 +65,8 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
                        lost_keys_is_loading_last_copy(model, index, primary)
                    ? model->nodes[primary]
                    : node;
+    if (model->nodes[primary]->seems_alive && !node->figures.link_up)
+        return node; /* clients may be deleting keys on the primary */
     struct recovery best = recovery_find(model, primary, MODEL_NOBODY);
     /* If the primary was never seen, nothing suggests that clients have deleted these keys. */
     if (best.diverged != NULL &&

@@ -3,6 +3,7 @@
 #include "console/model/build.h"
 #include "console/model/clocks.h"
 #include "console/model/guard.h"
+#include "console/model/lost_keys_sets.h"
 #include "console/model/recovery_text.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/plan_failover.h"
@@ -341,6 +342,17 @@ Test(console_last_copy, a_replica_that_valkey_ignores_is_not_asked_to_win_an_ele
     cr_assert(model_view_parse(buffer_bytes(&view), &voter->view, &error), "%s", error.text);
     cr_expect_not(recovery_find(model, primary, replica).can_be_elected);
     buffer_free(&view);
+}
+
+Test(console_last_copy, a_disconnected_replica_does_not_stand_in_for_a_running_primary)
+{
+    outage_set_replica(model, ALL, "master_link_down_since_seconds:5");
+    fake_cluster_kill(model, 7004);
+    fake_cluster_kill(model, 7001);
+    int replica = fake_cluster_find(model, 7005);
+    cr_expect(lost_keys_stands_in(model, replica));
+    model->nodes[fake_cluster_find(model, 7001)]->seems_alive = true;
+    cr_expect_not(lost_keys_stands_in(model, replica));
 }
 
 Test(console_last_copy, a_hanging_former_primary_may_have_the_lost_keys_of_any_shard)
