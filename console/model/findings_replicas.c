@@ -118,8 +118,9 @@ static void findings_find_no_failover(
 }
 
 static const char findings_format_advice[] =
-    "see its log for details; upgrade it, or replace it with another node. If the primary is "
-    "slotd, check its rdb-format: use valkey only if the replica runs Valkey 9";
+    "if the primary is slotd, check its rdb-format: use valkey if the replica runs Valkey 9, and "
+    "redis otherwise. If that doesn't apply, see the replica's log; upgrade it, or replace it with "
+    "another node";
 
 static const char findings_unstored[] = "cannot write temp-full-sync-"; /* as slotd reports it */
 
