@@ -228,10 +228,10 @@ static enum identity primary_check_identity(struct primary_link *link, struct er
     return IDENTITY_STRANGER;
 }
 
-/* If the primary has crashed, the outbound link breaks with the next PING at the latest. An inbound
- * link can outlast its host, so it counts only if it is new, or while the outbound one is being
- * reopened. */
-bool primary_check_is_on_bus(const struct primary_link *link)
+/* Whether the primary may still be running, according to its links on the cluster bus. If it has
+ * crashed, the outbound link breaks with the next PING at the latest. An inbound link can outlast
+ * its host, so it counts only if it is new, or while the outbound one is being reopened. */
+static bool primary_check_is_on_bus(const struct primary_link *link)
 {
     int64_t received = primary_check_received_ms(link);
     const struct cluster_view *view = current_view_hold();
@@ -246,6 +246,19 @@ bool primary_check_is_on_bus(const struct primary_link *link)
     }
     current_view_release(view);
     return is_on_bus;
+}
+
+bool primary_check_seems_running(const struct primary_link *link)
+{
+    const struct cluster_view *view = current_view_hold();
+    if (!view)
+        return false;
+    uint16_t index = view->nodes[view->myself].primary;
+    const struct cluster_view_node *primary = index != CLUSTER_NO_NODE ? &view->nodes[index] : NULL;
+    bool is_only_suspected_here =
+        primary && (primary->flags & NODE_PFAIL) && primary->failure_reports == 0 && view->ok;
+    current_view_release(view);
+    return is_only_suspected_here || primary_check_is_on_bus(link);
 }
 
 /* A node with another ID may be the primary after the loss of its disk. But the primary may also be

@@ -36,9 +36,9 @@ struct primary_link {
     char logged[sizeof(((struct error *)0)->text)]; /* the last failure in the log */
 };
 
-/* Whether the primary may still be running, according to its links on the cluster bus, even if its
- * client port refuses this node's connections. False outside a cluster. */
-bool primary_check_is_on_bus(const struct primary_link *link);
+/* Whether the primary may be accepting writes although it refuses this node's connections: it has a
+ * link on the cluster bus, or most primaries answer and none suspects it. False outside a cluster. */
+bool primary_check_seems_running(const struct primary_link *link);
 /* The primary refuses connections, or is loading. The data here stays current as long as that
  * lasts. */
 void primary_check_note_stopped(struct primary_link *link);

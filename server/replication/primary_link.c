@@ -368,7 +368,7 @@ static enum end primary_link_connect(struct primary_link *link, struct error *er
         error_set(error, "its address is unknown");
     else if (primary_socket_open(&link->socket, target->host, target->port, error))
         end = primary_link_sync(link, error);
-    else if (strstr(error->text, strerror(ECONNREFUSED)) && !primary_check_is_on_bus(link))
+    else if (strstr(error->text, strerror(ECONNREFUSED)) && !primary_check_seems_running(link))
         primary_check_note_stopped(link);
     primary_socket_close(&link->socket);
     data_set_set_contact_ms(primary_check_current_ms(link));
