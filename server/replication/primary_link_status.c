@@ -120,8 +120,10 @@ void primary_link_set_state(uint64_t generation, enum replication_state state)
 void primary_link_set_lost_data(uint64_t generation, bool lost)
 {
     pthread_mutex_lock(&mutex);
-    if (primary_link_status_is_about(generation, true))
+    if (primary_link_status_is_about(generation, true)) {
         current.lost_data = lost;
+        current.lost_data_ms = clock_monotonic_ms();
+    }
     pthread_mutex_unlock(&mutex);
 }
 

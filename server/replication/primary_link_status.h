@@ -23,6 +23,7 @@ struct primary_link_status {
     enum primary_link_succession succession;
     uint64_t write_epoch; /* see struct cluster_replication */
     bool lost_data;       /* the primary has come back without data that this replica has */
+    int64_t lost_data_ms; /* monotonic: when that was last checked */
     bool info_refused;    /* by the primary, when this replica last connected */
     char failure[512];    /* why the connection is down; empty: no failure is known */
     /* The full sync that is under way: bytes of the snapshot (0: not known), bytes received, and

@@ -51,6 +51,20 @@ void replication_note_incomplete(void)
         primary_socket_break(connection.peer, true);
 }
 
+/* The check for lost data is repeated every second. If it can't be, the primary may have been
+ * restarted with its files meanwhile, so this node stands for election only if the primary fails. */
+static bool replication_is_loss_current(const struct primary_link_status *link)
+{
+    enum { VALID_MS = 5000 };
+    if (!link->lost_data || clock_monotonic_ms() - link->lost_data_ms < VALID_MS)
+        return link->lost_data;
+    const struct cluster_view *view = current_view_hold();
+    uint16_t primary = view ? view->nodes[view->myself].primary : CLUSTER_NO_NODE;
+    bool has_failed = primary != CLUSTER_NO_NODE && (view->nodes[primary].flags & NODE_FAIL);
+    current_view_release(view);
+    return has_failed;
+}
+
 /* Provisional data is no substitute for that of another primary, unless that one has lost its
  * own. */
 static bool replication_is_copy_of(const struct node_id *primary, bool has_lost_data)
@@ -69,7 +83,7 @@ struct replication_status replication_status(void)
         .last_io_ms = link.last_io_ms,
         .down_since_ms = link.down_since_ms,
         .ever_connected = link.ever_connected,
-        .primary_lost_data = link.lost_data };
+        .primary_lost_data = replication_is_loss_current(&link) };
     memcpy(status.host, target.host, sizeof(status.host));
     int64_t synced = data_set_synced_offset();
     /* Until a node without keys has been connected to this primary, it can't know that the shard is

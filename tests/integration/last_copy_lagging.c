@@ -455,3 +455,31 @@ Test(last_copy_lagging, refused_replica_does_not_replace_a_primary_that_has_shru
     cr_expect_eq(node_integer(replica, "DBSIZE"), 1);
     cr_expect_eq(count_copies(replica), 1);
 }
+
+/* The replica has seen its primary empty, but wasn't elected. Now it can't connect to check again. */
+Test(last_copy_lagging, replica_does_not_replace_a_primary_that_has_its_files_again, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "%sappendonly yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    const char *files = node_path(primary, "appendonlydir"), *kept = node_path(primary, "kept");
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(cluster->nodes[1]);
+    node_kill(cluster->nodes[2]);
+    node_kill(primary);
+    cr_assert_eq(rename(files, kept), 0);
+    node_restart(primary);
+    wait_until(20000, node_log_has(replica, "tries to take over"));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_pause(replica);
+    node_kill(primary);
+    cr_assert_eq(shell_run(20000, NULL, "rm -r %1$s && mv %2$s %1$s", files, kept), 0);
+    node_spawn(primary, NULL);
+    node_restart(cluster->nodes[1]);
+    node_restart(cluster->nodes[2]);
+    wait_until(60000, node_info_number(primary, "uptime_in_seconds") > 6);
+    node_resume(replica);
+    int64_t uptime = node_info_number(primary, "uptime_in_seconds");
+    wait_until(60000, node_info_number(primary, "uptime_in_seconds") > uptime + 5);
+    cr_expect(node_has_role(primary, "master") && node_has_role(replica, "slave"));
+}
