@@ -65,7 +65,9 @@ const struct model_node *lost_keys_find_slot_owner(const struct model *model, in
                        lost_keys_is_loading_last_copy(model, index, primary)
                    ? model->nodes[primary]
                    : node;
-    if (model->nodes[primary]->seems_alive && !node->figures.link_up)
+    enum { NOTICED_S = 3 }; /* by then, a process that has died has no bus connections */
+    if (model->nodes[primary]->seems_alive && !node->figures.link_up &&
+        node->figures.link_down_for > NOTICED_S)
         return node; /* clients may be deleting keys on the primary */
     struct recovery best = recovery_find(model, primary, MODEL_NOBODY);
     /* If the primary was never seen, nothing suggests that clients have deleted these keys. */
