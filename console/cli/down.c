@@ -46,7 +46,8 @@ static bool down_check_node(
             "restart could lose its latest writes. First add \"appendonly no\" to the end of that "
             "file",
             port);
-    if (its->figures.keys > 0 && local_may_enable_aof(dir, port) && local_starts_empty(dir, port))
+    if (!model_node_is_slotd(its) && its->figures.keys > 0 && local_may_enable_aof(dir, port) &&
+        local_starts_empty(dir, port))
         return error_set(error,
             "the append-only file of node %u is missing, so it would restart without its keys. Run "
             "BGREWRITEAOF on it, and wait for the rewrite to finish",

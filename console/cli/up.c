@@ -349,7 +349,7 @@ static int up_copy_files(struct up *up)
         return cli_fail(up->cli, CLI_PROBLEM, "no node was started: %s", error.text);
     cli_announce(up->cli,
         "Redis and Valkey can lose keys in this restart, so the files of %zu node%s were copied to "
-        "%s. Delete that directory if no keys are missing",
+        "%s. Check your data before you delete that directory: slotctl doesn't notice every loss",
         count, count == 1 ? "" : "s", up->copy);
     return CLI_DONE;
 }
@@ -399,6 +399,7 @@ static bool up_start_nodes(struct up *up)
 static int up_check_losses(struct up *up, int64_t since)
 {
     char why[sizeof up->cli->error];
+    last_seen_update(up->cli->model, true); /* so that possible losses count, too */
     if (cli_check_losses(up->cli, since) == CLI_DONE)
         return CLI_DONE;
     memcpy(why, up->cli->error, sizeof why);
@@ -498,8 +499,9 @@ const struct cli_command up_command = {
         "first copies the files of these servers to DIR/before-up-*, unless slotctl down has "
         "stopped a healthy cluster, and no file has changed since. It never deletes such a copy. "
         "It doesn't start a primary without a data file if its replica has keys; if that replica "
-        "was already running, the primary needs an append-only file. Other losses are reported if "
-        "slotctl has seen the keys before.\n"
+        "was already running, the primary needs an append-only file. After a copy, it reports the "
+        "losses "
+        "that slotctl check would report; smaller ones can go unnoticed.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

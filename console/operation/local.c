@@ -213,12 +213,12 @@ static bool local_find_member(
 uint16_t local_find_primary(const char *dir, uint16_t port)
 {
     char line[LOCAL_PATH_MAX], id[NODE_ID_LEN + 1];
-    uint16_t primary;
+    uint16_t bus_port; /* with TLS, the other port may be 0 */
     bool is_found = local_find_member(dir, port, " myself,slave", false, line) &&
                     sscanf(line, "%*s %*s %*s %40s", id) == 1 &&
                     local_find_member(dir, port, id, true, line) &&
-                    sscanf(line, "%*s %*[^:]:%" SCNu16, &primary) == 1;
-    return is_found ? primary : 0;
+                    sscanf(line, "%*[^@]@%" SCNu16, &bus_port) == 1;
+    return is_found ? (uint16_t)(bus_port - BUS_OFFSET) : 0;
 }
 
 bool local_starts_empty(const char *dir, uint16_t port)

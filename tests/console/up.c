@@ -316,3 +316,21 @@ Test(console_up, down_refuses_if_valkey_would_delete_keys_in_the_restart, LONG_T
 
 TEST_REDIS_AND_VALKEY(a_replica_does_not_copy_a_primary_that_has_lost_its_files)
 TEST_REDIS_AND_VALKEY(the_files_of_a_replica_outlive_an_outdated_primary)
+
+/* With TLS, Valkey writes port 0 to nodes.conf. */
+Test(console_up, a_valkey_replica_is_recognized_with_tls, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey"), 1);
+    int port = port_reserve_row(6);
+    cr_assert_eq(slotctl("up --dir nodes --port %d --tls --server '%s'", port, server_path()), 0,
+        "%s", slotctl_output);
+    const char *tls =
+        "--cacert nodes/tls/ca.crt --cert nodes/tls/client.crt --key nodes/tls/client.key";
+    cr_assert_eq(slotctl("-p %d %s exec SET b 1", port, tls), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("-p %d %s wait synced", port, tls), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    shell_run(20000, NULL, "rm -r nodes/%d/appendonlydir", port);
+    cr_expect(slotctl("up --dir nodes") == 1 && slotctl_printed("could lose its keys"), "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
+}
