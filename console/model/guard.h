@@ -151,8 +151,10 @@ bool guard_check_one_cluster(const struct model *model, struct error *error);
 struct finding_text guard_describe_claims(
     const struct model *model, const struct guard_request *request);
 
-/* Fails if the node is giving slots away, and would announce a new config epoch with them. */
-bool guard_check_new_epoch(const struct model *model, int index, struct error *error);
+/* Fails if the node is giving slots away, and would announce a new config epoch with them. claimed:
+ * the slots for which it needs that epoch, or NULL. */
+bool guard_check_new_epoch(
+    const struct model *model, int index, const struct slot_set *claimed, struct error *error);
 
 /* --- parts of guard_permits, for guard*.c only; nodes are indexes in the model --- */
 

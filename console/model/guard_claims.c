@@ -166,13 +166,20 @@ bool guard_check_claims(
                error, "%s: resolve slots-claimed-twice first, as slotctl check advises", risk.text);
 }
 
-bool guard_check_new_epoch(const struct model *model, int index, struct error *error)
+/* No slot changes its owner while the cluster is down, or if the target is lost. The repair of such
+ * a move may even need the new epoch. */
+bool guard_check_new_epoch(
+    const struct model *model, int index, const struct slot_set *claimed, struct error *error)
 {
     const struct model_node *node = model->nodes[index];
     bool gives_slots = node->figures.exporting_slots > 0 || node->figures.export_memory > 0;
-    for (size_t i = 0; i < node->view.move_count; i++)
-        gives_slots |= !node->view.moves[i].importing;
-    return !gives_slots ||
+    for (size_t i = 0; i < node->view.move_count; i++) {
+        const struct topology_move *move = &node->view.moves[i];
+        int target = move->importing ? MODEL_NOBODY : model_find_id(model, &move->peer);
+        gives_slots |= target != MODEL_NOBODY && !model_node_is_lost(model->nodes[target]) &&
+                       (claimed == NULL || !slot_set_has(claimed, move->slot));
+    }
+    return !gives_slots || !node->says_ok ||
            error_set(error,
                "%s is migrating slots. With a new config epoch, it could reclaim one whose keys "
                "have moved, and these would be deleted. Wait until the move has ended, or run "

@@ -102,7 +102,6 @@ struct plan_step {
     bool is_average;               /* both are estimated from all keys of the source */
     bool resumed;                  /* the move began in an earlier run */
     bool is_optional;              /* PLAN_SAVE: a failure is only a warning */
-    bool is_optional_bump;         /* no slot depends on the new epoch, so it can wait for a move */
     bool left_behind;              /* only keys move: node owns the slots already */
     char directive[32], value[64]; /* of PLAN_SET */
     /* Of a forced failover, what the user was shown: the enum recovery_copy of node, whether peer

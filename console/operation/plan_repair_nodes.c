@@ -1,4 +1,5 @@
 /* Repairs of a node's place in the cluster: a failover, a new config epoch, and CLUSTER MEET. */
+#include "common/memory.h"
 #include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/findings.h"
@@ -65,13 +66,13 @@ bool plan_repair_epoch(const struct repair *repair)
     int node = model_find_id(repair->model, &repair->finding->repair_node);
     if (node == MODEL_NOBODY || model_node_is_lost(repair->model->nodes[node]))
         return error_set(repair->error, "the node doesn't answer");
-    bool is_optional = repair->finding->slots == NULL;
-    if ((is_optional && !guard_check_new_epoch(repair->model, node, repair->error)) ||
+    const struct slot_set *slots = repair->finding->slots;
+    if (!guard_check_new_epoch(repair->model, node, slots, repair->error) ||
         !plan_repair_check_claims(repair, GUARD_RAISE_EPOCH))
         return false;
     int bumped = plan_add_node(repair->plan, repair->model, node);
-    plan_add_step(repair->plan, PLAN_BUMP_EPOCH, bumped, PLAN_NO_NODE)->is_optional_bump =
-        is_optional;
+    struct plan_step *step = plan_add_step(repair->plan, PLAN_BUMP_EPOCH, bumped, PLAN_NO_NODE);
+    step->slots = slots != NULL ? memory_copy(slots, sizeof *slots) : NULL;
     return true;
 }
 

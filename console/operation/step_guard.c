@@ -25,6 +25,7 @@ static const struct {
     [PLAN_MOVE] = { true, GUARD_MOVE },
     [PLAN_MEET] = { true, GUARD_MEET },
     [PLAN_BUMP_EPOCH] = { true, GUARD_RAISE_EPOCH },
+    [PLAN_CLAIM] = { true, GUARD_RAISE_EPOCH },
 };
 
 static bool step_guard_permits(
@@ -108,9 +109,11 @@ static bool step_guard_permits(
             return error_set(error, "%s has been added to another shard since the plan was made",
                 step_node_name(operation, step->node));
     }
-    if (step->is_optional_bump &&
-        !guard_check_new_epoch(operation->options.model, request.node, error))
+    if ((step->kind == PLAN_BUMP_EPOCH || step->kind == PLAN_CLAIM) &&
+        !guard_check_new_epoch(operation->options.model, request.node, step->slots, error))
         return false;
+    if (step->kind == PLAN_CLAIM) /* step_claim checks the owners of its slots */
+        return true;
     return guard_permits(operation->options.model, &request, error) &&
            (step->kind != PLAN_RESET || step->accepts_loss ||
                guard_check_files(operation->options.model, request.node, error));

@@ -431,6 +431,23 @@ Test(console_fix, keys_outside_the_range_are_not_overwritten, CASE_TEST)
     node_expect(new, "value", "GET {a}:new");
 }
 
+Test(console_fix, the_source_of_a_move_gets_no_new_epoch_for_a_slot_without_an_owner, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "cluster-require-full-coverage no\n");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *fix =
+        scratch_printf("-p %d fix slots-without-owner --accept-loss 100", node_port(source));
+    node_expect(source, "OK", "CLUSTER DELSLOTS 100");
+    wait_until(20000, (node_try(target, "CLUSTER DELSLOTS 100"), slotctl("%s --dry-run", fix),
+                          slotctl_printed("becomes the owner")));
+    slotctl_hold(fix);
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    cr_expect(
+        slotctl_release() == 1 && slotctl_printed("is migrating slots"), "%s", slotctl_output);
+    cr_expect_eq(node_calls(source, "cluster|bumpepoch"), 0);
+}
+
 /* A restart of Valkey or Redis 8.6 would delete the keys that the repair leaves behind. */
 static void a_conflict_leaves_only_its_own_slot_unrepaired(void)
 {
