@@ -500,8 +500,7 @@ const struct cli_command up_command = {
         "stopped a healthy cluster, and no file has changed since. It never deletes such a copy. "
         "It doesn't start a primary without a data file if its replica has keys; if that replica "
         "was already running, the primary needs an append-only file. After a copy, it reports the "
-        "losses "
-        "that slotctl check would report; smaller ones can go unnoticed.\n"
+        "losses that slotctl check would report; smaller ones can go unnoticed.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

@@ -42,6 +42,7 @@ static void cluster_view_copy_node(
         .ping_sent = node->ping_sent,
         .pong_received = node->pong_received,
         .connected = node == cluster->myself || link_is_up(node),
+        .has_crashed = node->refusals.crashed,
         .slot_count = node->slot_count,
         .failure_reports = (unsigned)node->report_count,
     };

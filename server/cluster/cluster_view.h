@@ -21,7 +21,8 @@ struct cluster_view_node {
     uint64_t config_epoch; /* its own; a replica shows its primary's in CLUSTER NODES */
     uint64_t offset;       /* replication offset */
     int64_t ping_sent, pong_received;
-    bool connected; /* the outbound link is up; true for myself */
+    bool connected;   /* the outbound link is up; true for myself */
+    bool has_crashed; /* see crash_detection.c */
     unsigned slot_count;
     unsigned failure_reports;
 };

@@ -255,8 +255,9 @@ bool primary_check_seems_running(const struct primary_link *link)
         return false;
     uint16_t index = view->nodes[view->myself].primary;
     const struct cluster_view_node *primary = index != CLUSTER_NO_NODE ? &view->nodes[index] : NULL;
-    bool is_only_suspected_here =
-        primary && (primary->flags & NODE_PFAIL) && primary->failure_reports == 0 && view->ok;
+    bool is_only_suspected_here = primary && (primary->flags & NODE_PFAIL) &&
+                                  !primary->has_crashed && primary->failure_reports == 0 &&
+                                  view->ok;
     current_view_release(view);
     return is_only_suspected_here || primary_check_is_on_bus(link);
 }

@@ -37,7 +37,8 @@ struct primary_link {
 };
 
 /* Whether the primary may be accepting writes although it refuses this node's connections: it has a
- * link on the cluster bus, or most primaries answer and none suspects it. False outside a cluster. */
+ * link on the cluster bus, or wasn't seen to crash, and no primary of a reachable majority suspects
+ * it. False outside a cluster. */
 bool primary_check_seems_running(const struct primary_link *link);
 /* The primary refuses connections, or is loading. The data here stays current as long as that
  * lasts. */
