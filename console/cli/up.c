@@ -323,8 +323,9 @@ static bool up_start_node(struct up *up, int64_t i)
     return true;
 }
 
-/* Copies the files of the stopped nodes, and those of the running replicas if a primary is among
- * the former. slotd saves by itself what it is about to replace. Returns an exit code. */
+/* Copies the files of the stopped nodes. If one of them is a primary, it also copies those of the
+ * running replicas. slotd needs no copy, because it saves its keys before a resynchronization could
+ * lose them. Returns an exit code. */
 static int up_copy_files(struct up *up)
 {
     uint16_t ports[LOCAL_NODES_MAX];
@@ -355,7 +356,7 @@ static int up_copy_files(struct up *up)
 }
 
 /* Starts the stopped replicas whose primaries would start empty, and polls them. Others could be
- * elected with outdated data while their primaries wait for their turn. */
+ * elected with outdated data before their primaries have been started. */
 static bool up_start_replicas(struct up *up)
 {
     bool has_started = false;
@@ -376,8 +377,8 @@ static bool up_start_nodes(struct up *up)
 {
     struct cli *cli = up->cli;
     struct error refusal = { "" };
-    bool is_careful = up->copy[0] != '\0';
-    if (is_careful && !up_start_replicas(up))
+    bool has_copy = up->copy[0] != '\0';
+    if (has_copy && !up_start_replicas(up))
         return false;
     for (int64_t i = 0; i < up->count; i++) {
         uint16_t port = (uint16_t)(up->port + i);
@@ -385,7 +386,7 @@ static bool up_start_nodes(struct up *up)
             cli_print(cli, "%u is already running\n", port);
         if (up->running[i] || up->started[i])
             continue;
-        bool is_refused = is_careful && cli->model != NULL && local_starts_empty(up->dir, port) &&
+        bool is_refused = has_copy && cli->model != NULL && local_starts_empty(up->dir, port) &&
                           !up_check_restart(cli->model, &up->nodes[i], up->dir, port, &refusal);
         if (!is_refused && !up_start_node(up, i))
             return false;
@@ -495,7 +496,7 @@ const struct cli_command up_command = {
         "Intended for tests and for trying things out. Each node keeps its configuration, log and "
         "data in DIR/PORT. Running nodes are left alone, and stopped nodes are restarted with "
         "their data. The command returns when the replicas are in sync.\n"
-        "A Redis or Valkey replica copies its primary even if that has fewer keys. So slotctl "
+        "A Redis or Valkey replica copies its primary, even one with fewer keys. So slotctl "
         "first copies the files of these servers to DIR/before-up-*, unless slotctl down has "
         "stopped a healthy cluster, and no file has changed since. It never deletes such a copy. "
         "It doesn't start a primary without a data file if its replica has keys; if that replica "

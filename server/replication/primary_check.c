@@ -236,7 +236,7 @@ static bool primary_check_is_on_bus(const struct primary_link *link)
     int64_t received = primary_check_received_ms(link);
     const struct cluster_view *view = current_view_hold();
     bool is_on_bus = false;
-    for (size_t i = 0; view && i < view->link_count; i++) {
+    for (size_t i = 0; i < view->link_count; i++) {
         const struct cluster_view_link *bus = &view->links[i];
         const struct cluster_view_node *node = &view->nodes[bus->node];
         bool is_overdue = node->ping_sent != 0 && clock_unix_ms() - node->ping_sent > BUS_NEWS_MS;

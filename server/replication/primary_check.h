@@ -36,9 +36,9 @@ struct primary_link {
     char logged[sizeof(((struct error *)0)->text)]; /* the last failure in the log */
 };
 
-/* Whether the primary may be accepting writes although it refuses this node's connections: it has a
- * link on the cluster bus, or wasn't seen to crash, and no primary of a reachable majority suspects
- * it. False outside a cluster. */
+/* Whether the primary may be accepting writes although it refuses this node's connections: either
+ * it has a link on the cluster bus, or only this node suspects it, without having seen it crash.
+ * False outside a cluster. */
 bool primary_check_seems_running(const struct primary_link *link);
 /* The primary refuses connections, or is loading. The data here stays current as long as that
  * lasts. */
