@@ -1,9 +1,13 @@
-/* Lets Redis 7.0.12 to 7.2.1 learn of the last slot of a move from the cluster bus.
+/* Lets Redis 7.0.12 to 7.2.1 learn of the last slots of a move from the cluster bus.
  *
  * If such a node gets SETSLOT NODE before an older message of the target, it marks the slot as no
  * longer claimed. Should the slot later move to that node, any outdated claim takes it away again,
  * and its keys are deleted. The marks are cleared only by a message that differs from what the node
- * knows. The target's claim of the last slot is such a message, unless the node has been told. */
+ * knows. The target's claim of the last slot is such a message, unless the node has been told.
+ *
+ * The target's broadcasts can be delayed for 40 ms by Nagle's algorithm, so a PONG on the other link
+ * may overtake them. They would then set marks that no later message clears. Therefore, the last
+ * slot begins only when the slots before it have also become known through the bus. */
 #include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/model.h"
@@ -62,7 +66,7 @@ static void step_gossip_ask(struct moving_slot *slot)
 void step_gossip_await(struct moving_slot *slot)
 {
     slot->taken_at = client_now();
-    if (slot_set_is_empty(&slot->operation->move->left))
+    if (slot_set_count(&slot->operation->move->left) <= 1)
         step_gossip_ask(slot);
     else
         step_close_announce(slot);

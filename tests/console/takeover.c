@@ -637,8 +637,8 @@ Test(console_takeover, fix_leaves_no_open_slot_marked_as_unclaimed_on_redis, LON
     cr_expect(ignores_delayed_claim(target, owner, 0));
 }
 
-/* Without step_move_gossip.c, about one move in four leaves a mark. With it, about one in a
- * thousand still does on an overloaded machine, so there is a second try. */
+/* Without step_move_gossip.c, about one move in four leaves a mark. With it, an overloaded Redis
+ * can still read a PONG after the claim that followed it, so there is a second try. */
 Test(console_takeover, a_move_leaves_no_slot_marked_as_unclaimed_on_redis, LONG_TEST)
 {
     cr_expect(moves_leave_no_mark() || moves_leave_no_mark());
