@@ -544,10 +544,14 @@ bool guard_permits(
     const struct model *model, const struct guard_request *request, struct error *error)
 {
     int node = request->node, peer = request->peer;
+    if (request->action == GUARD_CLAIM)
+        return guard_check_new_epoch(model, node, request->claimed, error);
     if (!guard_check_one_cluster(model, error))
         return false;
-    if (request->action == GUARD_JOIN || request->action == GUARD_MEET ||
-        request->action == GUARD_RAISE_EPOCH)
+    if (request->action == GUARD_RAISE_EPOCH)
+        return guard_check_new_epoch(model, node, request->claimed, error) &&
+               guard_check_claims(model, request, error);
+    if (request->action == GUARD_JOIN || request->action == GUARD_MEET)
         return guard_check_claims(model, request, error);
     bool has_peer = request->action != GUARD_DISCARD && request->action != GUARD_RETIRE;
     if (request->action != GUARD_TAKE_OVER && (has_peer || !model->nodes[node]->replica) &&

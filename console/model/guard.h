@@ -17,7 +17,8 @@ enum guard_action {
     GUARD_RETIRE,    /* the node will be restarted or removed, after a failover if it needs one */
     GUARD_JOIN,      /* a node is added to the cluster, or returns to it with a new ID */
     GUARD_MEET,      /* members of the cluster meet again */
-    GUARD_RAISE_EPOCH, /* a node gets the highest config epoch */
+    GUARD_RAISE_EPOCH, /* the node gets the highest config epoch */
+    GUARD_CLAIM,       /* the same, but the caller has checked who else claims its slots */
 };
 
 struct guard_request {
@@ -39,6 +40,7 @@ struct guard_request {
     /* For GUARD_JOIN, GUARD_MEET and GUARD_RAISE_EPOCH: the slots in which one of two owners may
      * delete its keys, if one of them is lost. NULL: none. */
     const struct slot_set *accepted;
+    const struct slot_set *claimed; /* for a new epoch: see guard_check_new_epoch */
 };
 
 /* Decides from the model as it is, so the caller refreshes it first. If it returns false, the error

@@ -46,9 +46,8 @@ bool plan_repair_failover(const struct repair *repair)
     return possible;
 }
 
-static bool plan_repair_check_claims(const struct repair *repair, enum guard_action action)
+static bool plan_repair_check_claims(const struct repair *repair, struct guard_request request)
 {
-    struct guard_request request = { .action = action };
     struct finding_text risk = guard_describe_claims(repair->model, &request);
     if (risk.text[0] == '\0')
         return true;
@@ -68,7 +67,8 @@ bool plan_repair_epoch(const struct repair *repair)
         return error_set(repair->error, "the node doesn't answer");
     const struct slot_set *slots = repair->finding->slots;
     if (!guard_check_new_epoch(repair->model, node, slots, repair->error) ||
-        !plan_repair_check_claims(repair, GUARD_RAISE_EPOCH))
+        !plan_repair_check_claims(repair,
+            (struct guard_request){ .action = GUARD_RAISE_EPOCH, .node = node, .claimed = slots }))
         return false;
     int bumped = plan_add_node(repair->plan, repair->model, node);
     struct plan_step *step = plan_add_step(repair->plan, PLAN_BUMP_EPOCH, bumped, PLAN_NO_NODE);
@@ -93,7 +93,7 @@ bool plan_repair_meet(const struct repair *repair)
     int stranger = model_find_id(model, &repair->finding->repair_node);
     if (stranger == MODEL_NOBODY || model_node_is_lost(model->nodes[stranger]))
         return error_set(repair->error, "the node doesn't answer");
-    if (!plan_repair_check_claims(repair, GUARD_MEET))
+    if (!plan_repair_check_claims(repair, (struct guard_request){ .action = GUARD_MEET }))
         return false;
     int primary = plan_primary_of(model, stranger);
     if (primary != MODEL_NOBODY && model->nodes[primary]->slot_count > 0 &&

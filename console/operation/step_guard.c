@@ -25,7 +25,7 @@ static const struct {
     [PLAN_MOVE] = { true, GUARD_MOVE },
     [PLAN_MEET] = { true, GUARD_MEET },
     [PLAN_BUMP_EPOCH] = { true, GUARD_RAISE_EPOCH },
-    [PLAN_CLAIM] = { true, GUARD_RAISE_EPOCH },
+    [PLAN_CLAIM] = { true, GUARD_CLAIM },
 };
 
 static bool step_guard_permits(
@@ -91,7 +91,8 @@ static bool step_guard_permits(
         .peer_keys_max = step->peer_keys_max,
         .node_keys = step->node_keys,
         .leaving = step->left_behind ? NULL : &leaving,
-        .accepted = &operation->plan.accepted };
+        .accepted = &operation->plan.accepted,
+        .claimed = step->slots };
     if (request.action == GUARD_MEET && operation->plan.kind == PLAN_ADD)
         request.action = GUARD_JOIN;
     if (step->kind == PLAN_MEET) /* step_join checks its two nodes */
@@ -109,11 +110,6 @@ static bool step_guard_permits(
             return error_set(error, "%s has been added to another shard since the plan was made",
                 step_node_name(operation, step->node));
     }
-    if ((step->kind == PLAN_BUMP_EPOCH || step->kind == PLAN_CLAIM) &&
-        !guard_check_new_epoch(operation->options.model, request.node, step->slots, error))
-        return false;
-    if (step->kind == PLAN_CLAIM) /* step_claim checks the owners of its slots */
-        return true;
     return guard_permits(operation->options.model, &request, error) &&
            (step->kind != PLAN_RESET || step->accepts_loss ||
                guard_check_files(operation->options.model, request.node, error));
