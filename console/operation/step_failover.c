@@ -4,7 +4,7 @@
  * may not know those that have just arrived. So both nodes are asked first. If the replica has
  * missed the message in which its primary claimed a slot, and the last owner is gone, it may ignore
  * the next ones, too: a claim needs a newer config epoch than that of the last owner. Then the
- * primary gets a new epoch.
+ * primary gets a new epoch, unless it is migrating slots.
  *
  * While Redis and Valkey answer BUSY, they still hand over, with an offset that doesn't include the
  * writes of the running script. So the primary is asked right before each order, and afterwards. */
@@ -13,6 +13,7 @@
 #include "console/client/reply.h"
 #include "console/model/changes.h"
 #include "console/model/format.h"
+#include "console/model/guard.h"
 #include "console/model/lost_keys_evidence.h"
 #include "console/model/model.h"
 #include "console/model/recovery.h"
@@ -238,15 +239,20 @@ static void step_failover_wait_for_slots(struct operation *operation)
     const struct plan_step *step = step_current(operation);
     int64_t waited = client_now() - operation->step_started;
     struct format_slots slots = format_slots(&operation->missing);
-    char why[300];
+    struct error refusal = { "" };
+    int primary = step_node_index(operation, step->peer);
+    bool may_bump = primary != MODEL_NOBODY && guard_check_new_epoch(operation->options.model,
+                                                   primary, &operation->missing, &refusal);
+    char why[600];
     if (operation->cancelling) {
         step_end_cancelled(operation);
     } else if (waited >= SLOTS_LIMIT_MS) {
         snprintf(why, sizeof why,
-            "it doesn't know yet that %s has %.100s, which would be left without an owner",
-            step_node_name(operation, step->peer), slots.text);
+            "it doesn't know yet that %s has %.100s, which would be left without an owner%s%.300s",
+            step_node_name(operation, step->peer), slots.text, refusal.text[0] != '\0' ? ". " : "",
+            refusal.text);
         step_failover_fail(operation, why);
-    } else if (waited >= NEW_EPOCH_MS && operation->waiting++ == 0) {
+    } else if (waited >= NEW_EPOCH_MS && may_bump && operation->waiting++ == 0) {
         step_log(operation,
             "%s doesn't know yet that %s has %s: bumping the primary's config epoch",
             step_node_name(operation, step->node), step_node_name(operation, step->peer),

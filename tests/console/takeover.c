@@ -586,6 +586,27 @@ Test(console_takeover, redis_replica_keeps_a_slot_that_its_primary_once_did_not_
     node_expect(replica, "v", "GET k");
 }
 
+/* The primary has taken a slot from a hanging node without a new epoch, so its replica ignores the
+ * claim. A new epoch would also apply to the slot that the primary is migrating. */
+Test(console_takeover, failover_raises_no_epoch_on_the_source_of_a_move, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 60000\n");
+    struct node *primary = cluster->nodes[0], *target = cluster->nodes[1];
+    int port = node_port(cluster_replica_of(cluster, primary));
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(primary));
+    node_expect(primary, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(target));
+    node_kill(cluster_replica_of(cluster, cluster->nodes[2]));
+    node_pause(cluster->nodes[2]);
+    node_expect(primary, "OK", "CLUSTER SETSLOT 16383 NODE %s", node_id(primary));
+    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 1, "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("is migrating slots") && !slotctl_printed("bumping"), "%s", slotctl_output);
+    node_expect(primary, "OK", "CLUSTER SETSLOT 0 STABLE");
+    node_expect(target, "OK", "CLUSTER SETSLOT 0 STABLE");
+    cr_expect_eq(slotctl("-p %d --yes failover %d", port, port), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("bumping"), "%s", slotctl_output);
+}
+
 /* The node takes the slot, and then reads a message in which the owner still claims it. Returns
  * whether it has kept the slot. */
 static bool ignores_delayed_claim(struct node *node, struct node *owner, int slot)
