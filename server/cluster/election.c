@@ -13,6 +13,9 @@
  * nor, for a node timeout, if it has promised that to its primary (lease.c). CLUSTER FAILOVER
  * ignores the last two. "Fresh enough" is cluster-replica-validity-factor.
  *
+ * A copy of a primary that has restarted empty is complete, but may replace the shard's only real
+ * copy. So it doesn't stand while a reachable sibling has more writes, even one that can't win.
+ *
  * A primary without slots has no lease, so it is only replaced if it has lost data: the keys that
  * it has imported for its first slot. In no other case would it follow the winner (node_role.c).
  *
@@ -438,12 +441,32 @@ static bool election_awaits_uninformed_sibling(
     return found && election_is_primary_silent(cluster);
 }
 
-/* The reason to wait for a node with newer data; or NULL. Only a replica that has nothing but its
- * own files waits. One that has been connected lacks the last writes at most, which doesn't justify
+/* A replica whose keys were all deleted has a write epoch. It competes by its offset as usual. */
+static bool election_has_fuller_sibling(
+    const struct cluster *cluster, const struct cluster_replication *replication)
+{
+    if (!replication->is_empty || replication->write_epoch != 0 || replication->primary_lost_data ||
+        election_is_manual(cluster))
+        return false;
+    for (size_t i = 0; i < cluster->nodes.count; i++) {
+        const struct cluster_node *node = cluster->nodes.items[i];
+        if (node != cluster->myself && node->primary == cluster->myself->primary &&
+            election_has_more_writes(node, replication->offset) && link_is_up(node) &&
+            !node_has(node, NODE_FAIL | NODE_PFAIL))
+            return true;
+    }
+    return false;
+}
+
+/* The reason to wait for a node with newer data; or NULL. Only a replica that is empty, or has
+ * nothing but its own files, waits. Another one that has been connected lacks the last writes at most, which doesn't justify
  * an outage. */
 static const char *election_await_newer_node(
     struct cluster *cluster, const struct cluster_replication *replication)
 {
+    if (election_has_fuller_sibling(cluster, replication))
+        return "Another replica has more data. If it isn't elected, run CLUSTER FAILOVER FORCE on "
+               "it; slotctl check shows which one it is.";
     if (replication->age >= 0 || election_is_urgent(cluster, replication))
         return NULL;
     if (health_is_newer_node_loading(cluster) || election_has_newer_primary(cluster, replication))

@@ -483,3 +483,26 @@ Test(last_copy_lagging, replica_does_not_replace_a_primary_that_has_its_files_ag
     wait_until(60000, node_info_number(primary, "uptime_in_seconds") > uptime + 5);
     cr_expect(node_has_role(primary, "master") && node_has_role(replica, "slave"));
 }
+
+/* Redis restarts empty while the replica with the keys can't log in, and a second replica copies it.
+ * When Redis stops for good, the first replica may not stand for election. */
+Test(last_copy_lagging, copy_of_an_empty_primary_does_not_win_over_a_full_sibling, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(01, 3, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *full = cluster_replica_of(cluster, primary);
+    struct node *empty = cluster_replica_of(cluster, cluster->nodes[1]);
+    cluster_fill(cluster, "{b}", KEYS);
+    disconnect_replica(full, primary);
+    node_expect(full, "OK", "CONFIG SET cluster-replica-no-failover yes");
+    node_kill(primary);
+    node_restart(primary);
+    node_expect(empty, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    wait_until(20000, node_in_sync(empty, primary));
+    cr_assert_eq(node_integer(empty, "DBSIZE"), 0);
+    node_kill(primary);
+    wait_until(30000, node_has_role(empty, "master") || node_log_has(empty, "has more data"));
+    cr_assert(node_has_role(empty, "slave"));
+    node_expect(full, "OK", "CLUSTER FAILOVER FORCE");
+    wait_until(30000, node_in_sync(empty, full));
+    cr_expect_eq(node_integer(empty, "DBSIZE"), KEYS);
+}
