@@ -3,9 +3,9 @@
  * other process is mistaken for the node, and none is ever stopped by mistake. */
 #include "console/operation/local.h"
 #include "common/address.h"
-#include "common/node_id.h"
 #include "common/number.h"
 #include "common/path.h"
+#include "common/topology.h"
 #include "common/words.h"
 #include "console/client/node.h"
 #include "console/client/reply.h"
@@ -14,7 +14,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
@@ -27,7 +26,7 @@
 #include <unistd.h>
 
 /* DAEMON_MS: how long a daemon may take to write its pidfile. */
-enum { POLL_MS = 50, DAEMON_MS = 5000, BUS_OFFSET = 10000, LOG_END_MAX = 320 };
+enum { POLL_MS = 50, DAEMON_MS = 5000, LOG_END_MAX = 320 };
 
 extern char **environ;
 
@@ -194,31 +193,38 @@ bool local_exists(const char *dir, uint16_t port)
     return local_path(dir, port, "node.conf", path, NULL) && !path_is_missing(path);
 }
 
-/* Finds the line of nodes.conf that has this text, and writes it to `line`, which has LOCAL_PATH_MAX
- * bytes. at_start: the line must begin with the text. */
-static bool local_find_member(
-    const char *dir, uint16_t port, const char *text, bool at_start, char *line)
+static bool local_read_topology(const char *dir, uint16_t port, struct topology *topology)
 {
-    char name[VALUE_MAX] = "nodes.conf", path[LOCAL_PATH_MAX];
+    char name[VALUE_MAX] = "nodes.conf", path[LOCAL_PATH_MAX], *text = NULL;
+    size_t size = 0;
+    struct error error;
     local_read_setting(dir, port, "cluster-config-file", name);
     FILE *file = local_path(dir, port, name, path, NULL) ? fopen(path, "re") : NULL;
-    bool is_found = false;
-    while (file != NULL && !is_found && fgets(line, LOCAL_PATH_MAX, file) != NULL)
-        is_found = at_start ? strstr(line, text) == line : strstr(line, text) != NULL;
-    if (file != NULL)
-        fclose(file);
-    return is_found;
+    if (file == NULL)
+        return false;
+    bool is_read =
+        getdelim(&text, &size, '\0', file) > 0 && topology_parse(bytes_of(text), topology, &error);
+    fclose(file);
+    free(text);
+    return is_read;
 }
 
+/* The bus port identifies the node, because the other port may be 0 with TLS. */
 uint16_t local_find_primary(const char *dir, uint16_t port)
 {
-    char line[LOCAL_PATH_MAX], id[NODE_ID_LEN + 1];
-    uint16_t bus_port; /* with TLS, the other port may be 0 */
-    bool is_found = local_find_member(dir, port, " myself,slave", false, line) &&
-                    sscanf(line, "%*s %*s %*s %40s", id) == 1 &&
-                    local_find_member(dir, port, id, true, line) &&
-                    sscanf(line, "%*[^@]@%" SCNu16, &bus_port) == 1;
-    return is_found ? (uint16_t)(bus_port - BUS_OFFSET) : 0;
+    struct topology topology;
+    struct node_id primary = {};
+    uint16_t found = 0;
+    if (!local_read_topology(dir, port, &topology))
+        return 0;
+    for (size_t i = 0; i < topology.count; i++)
+        if (topology.nodes[i].flags & NODE_MYSELF)
+            primary = topology.nodes[i].primary;
+    for (size_t i = 0; i < topology.count; i++)
+        if (node_id_equal(&topology.nodes[i].id, &primary))
+            found = (uint16_t)(topology.nodes[i].address.bus_port - ADDRESS_BUS_PORT_OFFSET);
+    topology_free(&topology);
+    return found;
 }
 
 bool local_starts_empty(const char *dir, uint16_t port)
@@ -327,11 +333,11 @@ bool local_probe(
             "--port",
             port);
     }
-    if (local_is_busy(port + BUS_OFFSET)) {
+    if (local_is_busy(port + ADDRESS_BUS_PORT_OFFSET)) {
         return error_set(error,
             "port %u, the cluster bus port of %u, is in use by another program; stop that program, "
             "or choose other ports with --port",
-            port + BUS_OFFSET, port);
+            port + ADDRESS_BUS_PORT_OFFSET, port);
     }
     return true;
 }
