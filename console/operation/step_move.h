@@ -267,19 +267,19 @@ struct step_move {
     bool may_select;              /* the target has accepted SELECT */
     struct slot_set left;         /* not begun yet */
     struct moving_slot slots[MOVE_SLOTS];
-    unsigned busy, migrating; /* slots that are moving, and MIGRATEs that run */
-    unsigned queue_end;       /* the last queue_number that was given */
-    bool *silent;             /* by node: didn't answer, and is told of no more slots */
-    bool target_told;         /* see step_slot_tell_target_of_rest */
-    bool target_silent;       /* a MIGRATE has failed, and the target hasn't answered since */
-    unsigned looks;           /* checks for other moves of the same slots */
-    unsigned failed_looks;    /* such checks that failed */
-    unsigned conflicts;       /* keys whose values differed at the target */
-    int64_t named_at;         /* wall clock when the names were last set; 0: never */
-    unsigned name_refusals;   /* temporary errors of CLIENT SETNAME */
-    unsigned name_losses;     /* these, plus closed connections, at named_at */
-    bool denies_pexpiretime;  /* the source refuses PEXPIRETIME */
-    bool has_lowered_expiry;  /* of a key, and the user has been told */
+    unsigned busy, migrating;      /* slots that are moving, and MIGRATEs that run */
+    unsigned queue_end;            /* the last queue_number that was given */
+    bool *silent;                  /* by node: didn't answer, and is told of no more slots */
+    bool source_told, target_told; /* see step_slot_tell_owners */
+    bool target_silent;            /* a MIGRATE has failed, and the target hasn't answered since */
+    unsigned looks;                /* checks for other moves of the same slots */
+    unsigned failed_looks;         /* such checks that failed */
+    unsigned conflicts;            /* keys whose values differed at the target */
+    int64_t named_at;              /* wall clock when the names were last set; 0: never */
+    unsigned name_refusals;        /* temporary errors of CLIENT SETNAME */
+    unsigned name_losses;          /* these, plus closed connections, at named_at */
+    bool denies_pexpiretime;       /* the source refuses PEXPIRETIME */
+    bool has_lowered_expiry;       /* of a key, and the user has been told */
     struct move_replicas replicas;
     struct move_crossing crossing;
     struct move_count count;

@@ -320,39 +320,41 @@ static void step_slot_on_target_told(
     step_slot_migrate_failed(slot, failure);
 }
 
-/* For a slot that another interrupted move has opened at the target: its owner, if that has taken
+/* For a slot that another interrupted move has opened at this node: its owner, if that has taken
  * over from the source of that move; otherwise NULL. Only Redis misses such a failover. */
 static const struct model_node *step_slot_find_new_owner(const struct operation *operation,
-    const struct model_node *target, const struct topology_move *open)
+    const struct model_node *node, const struct topology_move *open)
 {
     const struct model *model = operation->options.model;
     int owner = model->slots[open->slot].owner;
-    bool is_new = owner != MODEL_NOBODY && model->nodes[owner] != target &&
+    bool is_new = owner != MODEL_NOBODY && model->nodes[owner] != node &&
                   !node_id_equal(&open->peer, &model->nodes[owner]->id);
-    return is_new && !model_node_is_slotd(target) && !model_node_is_valkey(target) &&
+    return is_new && !model_node_is_slotd(node) && !model_node_is_valkey(node) &&
                    !slot_set_has(step_current(operation)->slots, open->slot)
                ? model->nodes[owner]
                : NULL;
 }
 
-/* Tells the target the owners of such slots, and of those that this step has yet to begin. A failure
- * shows when MIGRATE keeps getting CLUSTERDOWN. */
-static void step_slot_tell_target_of_rest(struct operation *operation)
+/* Tells the source or the target the owners of such slots. The target is also told the owner of
+ * those that this step has yet to begin. A failure shows when MIGRATE keeps getting CLUSTERDOWN. */
+static void step_slot_tell_owners(struct operation *operation, int node)
 {
     struct step_move *move = operation->move;
-    const struct model_node *target = step_node_in_model(operation, move->target);
-    if (move->target_told || target == NULL)
+    const struct model_node *known = step_node_in_model(operation, node);
+    bool *is_told = node == move->target ? &move->target_told : &move->source_told;
+    if (*is_told || known == NULL)
         return;
-    move->target_told = true;
-    for (size_t i = 0; i < target->view.move_count; i++) {
-        const struct topology_move *open = &target->view.moves[i];
-        const struct model_node *owner = step_slot_find_new_owner(operation, target, open);
+    *is_told = true;
+    for (size_t i = 0; i < known->view.move_count; i++) {
+        const struct topology_move *open = &known->view.moves[i];
+        const struct model_node *owner = step_slot_find_new_owner(operation, known, open);
+        bool is_pending = node == move->target && slot_set_has(&move->left, open->slot);
         char number[8];
         snprintf(number, sizeof number, "%u", open->slot);
-        if (open->importing && (owner != NULL || slot_set_has(&move->left, open->slot)))
-            step_ask_words(operation, move->target, step_ignore_reply, NULL, "CLUSTER", "SETSLOT",
-                number, "NODE",
-                owner != NULL ? owner->id.text : step_slot_node_id(operation, move->source), NULL);
+        if (open->importing && (owner != NULL || is_pending))
+            step_ask_words(operation, node, step_ignore_reply, NULL, "CLUSTER", "SETSLOT", number,
+                "NODE", owner != NULL ? owner->id.text : step_slot_node_id(operation, move->source),
+                NULL);
     }
 }
 
@@ -363,7 +365,6 @@ static void step_slot_tell_target(struct moving_slot *slot, const char *error)
 {
     const struct step_move *move = slot->operation->move;
     snprintf(slot->failure, sizeof slot->failure, "%s", error);
-    step_slot_tell_target_of_rest(slot->operation);
     step_move_slot_ask_cluster(slot, move->target, 1, step_slot_on_target_told, "SETSLOT", "NODE",
         step_slot_node_id(slot->operation, move->source));
 }
@@ -392,8 +393,12 @@ static void step_slot_on_migrated(
     }
     step_slot_free_batch(slot);
     step_move_slot_send(operation);
-    if (error != NULL && strstr(error, "Target") != NULL && step_move_is_cluster_down(error) &&
-        !slot->target_owns)
+    bool is_down = error != NULL && step_move_is_cluster_down(error),
+         is_target_down = is_down && strstr(error, "Target") != NULL;
+    if (is_down)
+        step_slot_tell_owners(
+            operation, is_target_down ? operation->move->target : operation->move->source);
+    if (is_target_down && !slot->target_owns)
         step_slot_tell_target(slot, error);
     else if (error != NULL && step_slot_is_temporary(reply))
         step_slot_migrate_failed(slot, error);

@@ -991,3 +991,31 @@ Test(console_fix, a_named_finding_that_awaits_its_cause_is_reported, CASE_TEST)
                   slotctl_printed("check reports others"),
         "%s", slotctl_output);
 }
+
+/* Redis misses a failover of the owner of a slot that it imports. It then refuses MIGRATE until it
+ * has been told the new owners of all such slots. */
+Test(console_fix, keys_return_to_two_sources_that_have_failed_over_on_redis, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
+    struct node *target = cluster->nodes[2], *successors[2];
+    const char *keys[] = { "b", "c" };
+    for (int i = 0; i < 2; i++) {
+        struct node *source = cluster->nodes[i];
+        int slot = (int)node_integer(source, "CLUSTER KEYSLOT %s", keys[i]);
+        successors[i] = cluster_replica_of(cluster, source);
+        node_expect(source, "OK", "SET %s v", keys[i]);
+        node_expect(target, "OK", "CLUSTER SETSLOT %d IMPORTING %s", slot, node_id(source));
+        node_expect(source, "OK", "CLUSTER SETSLOT %d MIGRATING %s", slot, node_id(target));
+        node_expect(source, "OK", "MIGRATE 127.0.0.1 %d %s 0 20000", node_port(target), keys[i]);
+        wait_until(20000, node_in_sync(successors[i], source));
+    }
+    for (int i = 0; i < 2; i++) {
+        node_kill(cluster->nodes[i]);
+        wait_until(60000, node_has_role(successors[i], "master"));
+    }
+    wait_until(20000, strstr(node_text(target, "CLUSTER INFO"), "cluster_slots_fail:2\r") != NULL);
+    cr_expect_eq(slotctl("-p %d --yes fix slots-open", node_port(target)), 0, "%s", slotctl_output);
+    for (int i = 0; i < 2; i++)
+        node_expect(successors[i], "v", "GET %s", keys[i]);
+}
