@@ -306,6 +306,15 @@ Test(console_up, down_refuses_if_valkey_would_delete_keys_in_the_restart, LONG_T
     cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
 }
 
+Test(console_up, shards_that_were_empty_at_the_stop_have_lost_nothing, LONG_TEST)
+{
+    int port = start_with_keys();
+    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("up --dir nodes"), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d check", port), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+}
+
 #define TEST_REDIS_AND_VALKEY(name)                                                                \
     Test(console_up, name##_redis, LONG_TEST)                                                      \
     {                                                                                              \
