@@ -404,6 +404,8 @@ static int up_check_losses(struct up *up, int64_t since)
     if (cli_check_losses(up->cli, since) == CLI_DONE)
         return CLI_DONE;
     memcpy(why, up->cli->error, sizeof why);
+    if (up->copy[0] == '\0')
+        return cli_fail(up->cli, CLI_PROBLEM, "the cluster is up, but %.400s", why);
     return cli_fail(up->cli, CLI_PROBLEM,
         "the cluster is up, but %.400s\nThe copy may have these keys: slotctl restore %.300s/PORT "
         "--missing restores an RDB file, and explains how to convert an append-only file",
@@ -434,7 +436,7 @@ static int up_start(struct up *up)
     if (!up_is_cluster(up, model))
         return up_create_cluster(up);
     code = up_wait_for_cluster(up);
-    return code == CLI_DONE && up->copy[0] != '\0' ? up_check_losses(up, begun) : code;
+    return code == CLI_DONE && up->stopped > 0 ? up_check_losses(up, begun) : code;
 }
 
 /* After a failure: adds to the error how to stop the nodes that were started. */
@@ -500,7 +502,8 @@ const struct cli_command up_command = {
         "first copies the files of these servers to DIR/before-up-*, unless slotctl down has "
         "stopped a healthy cluster, and no file has changed since. It never deletes such a copy. "
         "It doesn't start a primary without a data file if its replica has keys; if that replica "
-        "was already running, the primary needs an append-only file. After a copy, it reports the "
+        "was already running, the primary needs an append-only file. After a restart, it reports "
+        "the "
         "losses that slotctl check would report; smaller ones can go unnoticed.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
