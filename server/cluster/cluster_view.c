@@ -208,6 +208,12 @@ const char *cluster_view_ip(const struct cluster_view_node *node, unsigned clien
     return ip[0] != '\0' ? ip : node->address.ip;
 }
 
+const struct cluster_view_node *cluster_view_my_primary(const struct cluster_view *view)
+{
+    uint16_t index = view ? view->nodes[view->myself].primary : CLUSTER_NO_NODE;
+    return index != CLUSTER_NO_NODE ? &view->nodes[index] : NULL;
+}
+
 unsigned cluster_view_next_change(const uint16_t *by_slot, unsigned slot)
 {
     for (size_t step = 256; step > 1; step /= 16)

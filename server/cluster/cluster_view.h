@@ -71,6 +71,8 @@ void cluster_view_shift_times(struct cluster_view *view, int64_t ms);
 
 /* Index of the node with that ID, or CLUSTER_NO_NODE. */
 uint16_t cluster_view_find(const struct cluster_view *view, struct bytes id);
+/* The primary of this replica; NULL if there is none, or `view` is NULL. */
+const struct cluster_view_node *cluster_view_my_primary(const struct cluster_view *view);
 /* The first slot after this one that has another value in `by_slot`, one of the three arrays of a
  * view; SLOT_COUNT if there is none. */
 unsigned cluster_view_next_change(const uint16_t *by_slot, unsigned slot);

@@ -264,9 +264,13 @@ static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_q
                        data_set_count_keys() > 0
                    ? LACK_YES
                    : lack;
+    /* From here on, the file only seems older. If it isn't, Redis and Valkey would delete its keys
+     * after a takeover without saving them. */
+    bool is_slotd = lost_data_is_slotd(info);
+    if (!is_slotd && !answer->started_empty)
+        return LACK_PERHAPS;
     /* The offset stands still while a primary has no backlog, so an older file can have this one.
      * slotd records it even in a file without a position. */
-    bool is_slotd = lost_data_is_slotd(info);
     int64_t end = offset <= 0 && is_slotd ? lost_data_find_number(info, "\nmaster_repl_offset:") -
                                                 LOST_DATA_CONTROL_BYTES
                                           : offset - 1;

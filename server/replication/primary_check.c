@@ -253,8 +253,7 @@ bool primary_check_seems_running(const struct primary_link *link)
     const struct cluster_view *view = current_view_hold();
     if (!view)
         return false;
-    uint16_t index = view->nodes[view->myself].primary;
-    const struct cluster_view_node *primary = index != CLUSTER_NO_NODE ? &view->nodes[index] : NULL;
+    const struct cluster_view_node *primary = cluster_view_my_primary(view);
     bool is_only_suspected_here = primary && (primary->flags & NODE_PFAIL) &&
                                   !primary->has_crashed && primary->failure_reports == 0 &&
                                   view->ok;

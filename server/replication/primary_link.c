@@ -112,9 +112,8 @@ static void primary_link_resume_failover(struct primary_link *link)
 static uint64_t primary_link_find_epoch(const struct node_id *id)
 {
     const struct cluster_view *view = current_view_hold();
-    uint16_t primary = view ? view->nodes[view->myself].primary : CLUSTER_NO_NODE;
-    bool is_known = primary != CLUSTER_NO_NODE && node_id_equal(&view->nodes[primary].id, id);
-    uint64_t epoch = is_known ? view->nodes[primary].config_epoch : 0;
+    const struct cluster_view_node *primary = cluster_view_my_primary(view);
+    uint64_t epoch = primary && node_id_equal(&primary->id, id) ? primary->config_epoch : 0;
     current_view_release(view);
     return epoch;
 }

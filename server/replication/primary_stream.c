@@ -111,9 +111,8 @@ static enum primary_input primary_stream_receive(
 static bool primary_stream_has_failed(void)
 {
     const struct cluster_view *view = current_view_hold();
-    uint16_t primary = view ? view->nodes[view->myself].primary : CLUSTER_NO_NODE;
-    bool failed =
-        primary != CLUSTER_NO_NODE && view->nodes[primary].flags & (NODE_FAIL | NODE_PFAIL);
+    const struct cluster_view_node *primary = cluster_view_my_primary(view);
+    bool failed = primary && primary->flags & (NODE_FAIL | NODE_PFAIL);
     current_view_release(view);
     return failed;
 }

@@ -52,15 +52,17 @@ void replication_note_incomplete(void)
 }
 
 /* The check for lost data is repeated every second. If it can't be, the primary may have been
- * restarted with its files meanwhile, so this node stands for election only if the primary fails. */
+ * restarted with its files meanwhile, so this node stands for election only if the primary fails.
+ * The FAIL flag alone doesn't show that, because it outlasts a restart by two node timeouts. */
 static bool replication_is_loss_current(const struct primary_link_status *link)
 {
-    enum { VALID_MS = 5000 };
+    enum { VALID_MS = 5000, UNANSWERED_MS = 1000 };
     if (!link->lost_data || clock_monotonic_ms() - link->lost_data_ms < VALID_MS)
         return link->lost_data;
     const struct cluster_view *view = current_view_hold();
-    uint16_t primary = view ? view->nodes[view->myself].primary : CLUSTER_NO_NODE;
-    bool has_failed = primary != CLUSTER_NO_NODE && (view->nodes[primary].flags & NODE_FAIL);
+    const struct cluster_view_node *primary = cluster_view_my_primary(view);
+    bool has_failed = primary && (primary->flags & NODE_FAIL) && primary->ping_sent != 0 &&
+                      clock_unix_ms() - primary->ping_sent > UNANSWERED_MS;
     current_view_release(view);
     return has_failed;
 }
@@ -244,7 +246,7 @@ static void replication_follow_configured(void)
 static bool replication_is_cluster_replica(void)
 {
     const struct cluster_view *view = current_view_hold();
-    bool replica = view && view->nodes[view->myself].primary != CLUSTER_NO_NODE;
+    bool replica = cluster_view_my_primary(view) != NULL;
     current_view_release(view);
     return replica;
 }

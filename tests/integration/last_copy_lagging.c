@@ -431,25 +431,49 @@ Test(last_copy_lagging, replica_that_has_given_up_tries_again_and_replaces_an_em
     cr_expect_eq(node_integer(primary, "DBSIZE"), KEYS);
 }
 
-/* The primary is running all the time, but the replica connects to a closed port. Without a backlog,
- * Redis saves no replication ID, so only the time of the last contact shows that its file is newer. */
-Test(last_copy_lagging, refused_replica_does_not_replace_a_primary_that_has_shrunk, LONG_TEST)
+/* The replica connects to a closed port while the primary runs on older files and accepts a write.
+ * Only the time of the last contact shows that the primary may have restarted more than once. */
+Test(last_copy_lagging, refused_replica_does_not_replace_a_primary_that_has_new_writes, LONG_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(3, 1, "%sappendonly yes\nshutdown-timeout 0\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    node_expect(primary, "OK", "SET {06S} old");
+    long size = file_size(node_path(primary, increment));
+    cluster_fill(cluster, "{b}", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    int closed = port_reserve();
+    node_expect(primary, "OK", "CONFIG SET cluster-announce-port %d", closed);
+    wait_until(30000, node_info_number(replica, "master_port") == closed);
+    node_kill(primary);
+    file_truncate(node_path(primary, increment), size);
+    node_spawn(primary, scratch_printf("--cluster-announce-port %d", closed));
+    node_wait_ready(primary, 20000);
+    wait_until(60000, node_info_number(primary, "uptime_in_seconds") > 33);
+    node_expect(primary, "OK", "SET {06S} new");
+    node_stop(primary);
+    node_restart(primary);
+    wait_until(60000, node_has_role(replica, "master") || node_in_sync(replica, primary));
+    cr_assert(node_has_role(primary, "master") && node_has_role(replica, "slave"));
+    cr_expect_eq(count_copies(replica), 1);
+}
+
+/* Without a backlog, Redis saves no replication ID, so its file only seems older than the replica's
+ * data. After a takeover, Redis would delete the new key without saving it. */
+Test(last_copy_lagging, replica_does_not_replace_a_redis_primary_that_has_shrunk, LONG_TEST)
 {
     struct cluster *cluster = cluster_start_mixed(
         01, 3, 1, "%ssave 3600 1\nrepl-backlog-ttl 1\nshutdown-timeout 0\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
     cluster_fill(cluster, "k", KEYS);
     wait_until(20000, node_in_sync(replica, primary));
-    int closed = port_reserve();
-    node_expect(primary, "OK", "CONFIG SET cluster-announce-port %d", closed);
-    wait_until(30000, node_info_number(replica, "master_port") == closed);
-    node_text(primary, "CLIENT KILL TYPE replica");
+    node_stop(replica);
+    wait_until(20000, node_info_number(primary, "repl_backlog_active") == 0);
     node_expect(primary, "OK", "FLUSHALL");
     node_expect(primary, "OK", "SET {06S} new");
-    int64_t uptime = node_info_number(primary, "uptime_in_seconds");
-    wait_until(60000, node_info_number(primary, "uptime_in_seconds") > uptime + 33);
     node_stop(primary);
     node_restart(primary);
+    node_restart(replica);
     wait_until(60000, node_has_role(replica, "master") || node_in_sync(replica, primary));
     cr_assert(node_has_role(primary, "master") && node_has_role(replica, "slave"));
     cr_expect_eq(node_integer(replica, "DBSIZE"), 1);
