@@ -110,6 +110,8 @@ static void run_at_once(struct cluster *cluster, const struct at_once *test, int
     const char *report = slotctl_output;
     if (test->may_refuse) {
         cr_expect_null(strstr(report, "are lost"), "%s: %s", test->name, report);
+        cr_expect(getenv("EVERY_CASE") == NULL || strstr(report, "\nexit 0\n") != NULL,
+            "%s: all have refused: %s", test->name, report);
         slotctl("-p %d fix --yes", cluster_first_port(cluster));
         report = scratch_printf("%s%s", report, slotctl_output);
         cr_expect_not(slotctl_printed("no owner"), "%s: %s", test->name, report);
