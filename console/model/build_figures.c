@@ -331,10 +331,10 @@ void model_build_figures(struct model_figures *figures, struct bytes info)
     build_read_replid(info, "master_replid", figures->replid);
     build_read_replid(info, "master_replid2", figures->replid2);
     build_read_replid(info, "loaded_replid", figures->loaded_replid);
-    figures->loaded_nothing =
-        reply_field(info, "loaded_from", &value) &&
-        (bytes_is(value, "nothing") ||
-            (bytes_is(value, "aof") && reply_field_number(info, "loaded_keys", -1) == 0));
+    figures->loaded_aof = reply_field(info, "loaded_from", &value) && bytes_is(value, "aof");
+    figures->loaded_nothing = figures->loaded_aof ? reply_field_number(info, "loaded_keys", -1) == 0
+                                                  : reply_field(info, "loaded_from", &value) &&
+                                                        bytes_is(value, "nothing");
     build_read_replid(info, "last_copy_replid", figures->copy_replid);
     build_read_replid(info, "data_origin", figures->origin);
     figures->restarts_with_aof = reply_field_number(info, "aof_enabled_at_restart", 0) != 0;

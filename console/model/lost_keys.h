@@ -52,9 +52,9 @@ struct model_last_seen lost_keys_summarize(const struct model *model, int index)
 enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss);
 /* Sets *loss if a primary has started empty since it was last seen, and has far fewer keys than the
- * other shards suggest. seen: the shard's last sighting, or NULL; a high count makes this needless. */
-enum lost_keys_result lost_keys_find_empty_start(const struct model *model, int index,
-    const struct model_last_seen *seen, struct model_event *loss);
+ * other shards suggest. seen_keys: the shard's last count, or 0; a high one makes this needless. */
+enum lost_keys_result lost_keys_find_empty_start(
+    const struct model *model, int index, int64_t seen_keys, struct model_event *loss);
 /* The event of a loss, without its text. certain: clients can't have deleted the keys. */
 struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, bool certain);
 /* Whether one count of lost keys exceeds another by more than consoles usually differ. */

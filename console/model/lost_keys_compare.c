@@ -609,7 +609,8 @@ static enum lost_keys_result lost_keys_compare_shards(const struct model *model,
     const struct model_node *node = model->nodes[index];
     const struct model_last_seen *seen =
         node->shard >= 0 ? lost_keys_find_sets(model, node).seen[0] : NULL;
-    enum lost_keys_result result = lost_keys_find_empty_start(model, index, seen, loss);
+    enum lost_keys_result result =
+        lost_keys_find_empty_start(model, index, seen != NULL ? seen->keys : 0, loss);
     if (result == LOST_KEYS_NONE || recovery_find_last_copy(model, index) != MODEL_NOBODY)
         return LOST_KEYS_NONE;
     for (unsigned i = 0; i < known_count; i++)

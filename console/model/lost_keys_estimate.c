@@ -78,33 +78,19 @@ static struct lost_keys_estimate lost_keys_estimate(
     return estimate;
 }
 
-/* Whether the other shards already had most of their keys when this one was last seen. A difference
- * is then due to hash tags. */
-static bool lost_keys_was_seen_uneven(
-    const struct model *model, const struct model_node *node, const struct model_last_seen *seen)
-{
-    for (size_t i = 0; i < model->node_count; i++) {
-        const struct model_node *other = model->nodes[i];
-        if (other != node && lost_keys_has_data_set(other) &&
-            (other->last_seen.wall > seen->wall + UPTIME_SLACK_S * 1000 ||
-                2 * other->last_seen.keys < other->figures.keys))
-            return false;
-    }
-    return true;
-}
-
-enum lost_keys_result lost_keys_find_empty_start(const struct model *model, int index,
-    const struct model_last_seen *seen, struct model_event *loss)
+enum lost_keys_result lost_keys_find_empty_start(
+    const struct model *model, int index, int64_t seen_keys, struct model_event *loss)
 {
     const struct model_node *node = model->nodes[index];
     if (!lost_keys_has_data_set(node) || node->shard < 0 ||
         !lost_keys_may_have_restarted_empty(node, INT64_MAX) ||
         strcmp(node->last_seen.run_id, node->run_id) == 0)
         return LOST_KEYS_NONE;
+    if (node->figures.loaded_aof && node->last_seen.wall != 0 && seen_keys == 0)
+        return LOST_KEYS_NONE; /* it still has its file, and may never have had a key */
     struct lost_keys_estimate estimate = lost_keys_estimate(model, node);
-    int64_t most = MAX(node->figures.keys, seen != NULL ? seen->keys : 0);
-    bool is_short = estimate.keys >= EXPECTED_MIN && most < estimate.keys / SHARE &&
-                    !(seen != NULL && lost_keys_was_seen_uneven(model, node, seen));
+    int64_t most = MAX(node->figures.keys, seen_keys);
+    bool is_short = estimate.keys >= EXPECTED_MIN && most < estimate.keys / SHARE;
     /* After a power failure, a node without data is the first to answer. */
     bool may_be_short = is_short || most == 0 || (estimate.intact == 0 && most < EXPECTED_MIN);
     if (!is_short || !estimate.is_reliable)

@@ -158,6 +158,7 @@ struct model_figures {
     char replid2[41]; /* of its previous history, which it left at second_offset */
     char loaded_replid[41]; /* from the append-only file that slotd loaded; empty: none */
     int64_t loaded_offset;  /* where that file ended */
+    bool loaded_aof;        /* slotd has found an append-only file at its start */
     bool loaded_nothing;    /* slotd has loaded no keys, and has had no full sync */
     bool rewrite_pending;   /* an AOF rewrite is running or scheduled */
     bool has_no_aof_base;   /* aof_base_size is 0 */
