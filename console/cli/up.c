@@ -12,6 +12,7 @@
 #include "console/client/client.h"
 #include "console/client/shell_words.h"
 #include "console/model/poll.h"
+#include "console/model/recovery.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/local_copy.h"
 #include <stdio.h>
@@ -255,13 +256,19 @@ static struct model *up_model(struct up *up)
     return NULL;
 }
 
-/* slotd compares the data of its primary with its own before it synchronizes. */
-static bool up_may_lose_keys(const struct model *model, int replica)
+static bool up_may_have_keys(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
     return finding_has_figures(node)
-               ? !model_node_is_slotd(node) && node->figures.keys > 0
+               ? node->figures.keys > 0
                : node->contact != MODEL_PORT_CLOSED && node->contact != MODEL_NOT_ASKED;
+}
+
+/* slotd replaces a primary that restarts empty, but doesn't recognize every outdated RDB file. */
+static bool up_would_copy_empty_primary(const struct model *model, int replica)
+{
+    return up_may_have_keys(model, replica) &&
+           !recovery_notices_empty_primary(model->nodes[replica]);
 }
 
 /* A seed that doesn't answer has no ID, and may be in the model beside the member. */
@@ -278,8 +285,10 @@ bool up_check_restart(const struct model *model, const struct address *address, 
     uint16_t port, struct error *error)
 {
     int node = up_find_member(model, address);
-    int replica =
-        node != MODEL_NOBODY ? model_find_replica(model, node, up_may_lose_keys) : MODEL_NOBODY;
+    if (node == MODEL_NOBODY)
+        return true;
+    int replica = model_find_replica(model, node,
+        local_starts_empty(dir, port) ? up_would_copy_empty_primary : up_may_have_keys);
     if (replica == MODEL_NOBODY)
         return true;
     enum model_saving saving = model->nodes[node]->last_seen.saving;
@@ -501,8 +510,9 @@ const struct cli_command up_command = {
         "A Redis or Valkey replica copies its primary, even one with fewer keys. So slotctl "
         "first copies the files of these servers to DIR/before-up-*, unless slotctl down has "
         "stopped a healthy cluster, and no file has changed since. It never deletes such a copy. "
-        "It doesn't start a primary without a data file if its replica has keys; if that replica "
-        "was already running, the primary needs an append-only file. After a restart, it reports "
+        "It doesn't start a primary without a data file if such a replica has keys. If any replica "
+        "with keys "
+        "is already running, an RDB file isn't enough either. After a restart, it reports "
         "the "
         "losses that slotctl check would report; smaller ones can go unnoticed.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "

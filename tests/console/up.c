@@ -315,6 +315,22 @@ Test(console_up, shards_that_were_empty_at_the_stop_have_lost_nothing, LONG_TEST
     cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
 }
 
+Test(console_up, a_primary_with_only_an_rdb_file_waits_for_the_takeover, LONG_TEST)
+{
+    int port = start_with_keys();
+    struct client *primary = client_open(port);
+    client_expect(primary, "OK", "SAVE");
+    shell_run(20000, NULL,
+        "kill -9 $(cat nodes/%1$d/node.pid nodes/%2$d/node.pid) && echo appendonly no "
+        ">>nodes/%1$d/node.conf",
+        port, port + 1);
+    wait_until(
+        20000, slotctl("-p %d exec PING", port) == 3 && slotctl("-p %d exec PING", port + 1) == 3);
+    cr_expect(slotctl("up --dir nodes") == 1 && slotctl_printed("could lose its keys"), "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
+}
+
 #define TEST_REDIS_AND_VALKEY(name)                                                                \
     Test(console_up, name##_redis, LONG_TEST)                                                      \
     {                                                                                              \
