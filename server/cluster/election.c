@@ -14,7 +14,7 @@
  * ignores the last two. "Fresh enough" is cluster-replica-validity-factor.
  *
  * A copy of a primary that has restarted empty is complete, but may replace the shard's only real
- * copy. So it doesn't stand while a reachable sibling has more writes, even one that can't win.
+ * copy. So it doesn't stand while a reachable sibling has far more writes, even one that can't win.
  *
  * A primary without slots has no lease, so it is only replaced if it has lost data: the keys that
  * it has imported for its first slot. In no other case would it follow the winner (node_role.c).
@@ -441,7 +441,8 @@ static bool election_awaits_uninformed_sibling(
     return found && election_is_primary_silent(cluster);
 }
 
-/* A replica whose keys were all deleted has a write epoch. It competes by its offset as usual. */
+/* A replica whose keys were all deleted has a write epoch. It competes by its offset as usual, and so
+ * does one that has most of its sibling's writes. */
 static bool election_has_fuller_sibling(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
@@ -451,7 +452,8 @@ static bool election_has_fuller_sibling(
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         if (node != cluster->myself && node->primary == cluster->myself->primary &&
-            election_has_more_writes(node, replication->offset) && link_is_up(node) &&
+            election_has_more_writes(node, replication->offset) &&
+            node->offset / 2 > replication->offset && link_is_up(node) &&
             !node_has(node, NODE_FAIL | NODE_PFAIL))
             return true;
     }
@@ -465,8 +467,7 @@ static const char *election_await_newer_node(
     struct cluster *cluster, const struct cluster_replication *replication)
 {
     if (election_has_fuller_sibling(cluster, replication))
-        return "Another replica has more data. If it isn't elected, run CLUSTER FAILOVER FORCE on "
-               "it; slotctl check shows which one it is.";
+        return "Another replica may have more data. If no replica is elected, run slotctl check.";
     if (replication->age >= 0 || election_is_urgent(cluster, replication))
         return NULL;
     if (health_is_newer_node_loading(cluster) || election_has_newer_primary(cluster, replication))
