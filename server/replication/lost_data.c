@@ -57,8 +57,9 @@ enum {
     CLEARLY_LESS = 90,           /* percent of the local keys */
     YOUNG_S = 1,                 /* uptime in whole seconds that counts as "just now" */
     RECENT_MS = 30 * 1000,       /* from the last contact with a primary to its restart */
-    AOF_KEY_MIN = 13, /* bytes that creating a key adds to an append-only file, as with MSET */
-    EMPTY_AOF = 256,  /* bytes of an append-only file without commands, at most */
+    WATCHED_MS = 4000, /* the same, if only a retry and a rounded uptime lie between them */
+    AOF_KEY_MIN = 13,  /* bytes that creating a key adds to an append-only file, as with MSET */
+    EMPTY_AOF = 256,   /* bytes of an append-only file without commands, at most */
 };
 
 /* The last primary that answered INFO has no JSON. Written by the thread of primary_link.c. */
@@ -133,6 +134,7 @@ struct lost_data_answer {
     bool is_untouched;  /* no client has written since its start */
     bool has_restarted; /* since this node last had all data */
     bool was_flushed;   /* since this node last followed it, according to its files */
+    bool was_watched;   /* see lost_data_was_watched */
     bool started_empty; /* it has loaded nothing, or an RDB file without keys */
     /* It has provisional data of another origin, and clearly fewer keys, and this node is not
      * known to have had a stream from this process. */
@@ -264,19 +266,20 @@ static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_q
                        data_set_count_keys() > 0
                    ? LACK_YES
                    : lack;
-    /* From here on, the file only seems older. If it isn't, Redis and Valkey would delete its keys
-     * after a takeover without saving them. */
+    /* After a gap in the contact, the file may only seem older. Redis and Valkey would delete its
+     * keys after a takeover without saving them. */
     bool is_slotd = lost_data_is_slotd(info);
-    if (!is_slotd && !answer->started_empty)
+    if (!is_slotd && !answer->started_empty && !answer->was_watched)
         return LACK_PERHAPS;
     /* The offset stands still while a primary has no backlog, so an older file can have this one.
      * slotd records it even in a file without a position. */
     int64_t end = offset <= 0 && is_slotd ? lost_data_find_number(info, "\nmaster_repl_offset:") -
                                                 LOST_DATA_CONTROL_BYTES
                                           : offset - 1;
-    bool is_older = (offset > 0 && lack == LACK_YES) ||
-                    (end <= MAX(question->have->offset, question->unseen_offset) &&
-                        lost_data_is_clearly_less(answer->keys));
+    bool is_older =
+        (offset > 0 && lack == LACK_YES) ||
+        (end <= MAX(question->have->offset, question->unseen_offset) &&
+            (lost_data_is_clearly_less(answer->keys) || (is_slotd && answer->was_watched)));
     return is_recent && is_older ? LACK_YES : LACK_PERHAPS;
 }
 
@@ -287,6 +290,16 @@ static int64_t lost_data_find_start(struct bytes info, const struct lost_data_an
     int64_t ago = (answer->uptime > 0 ? answer->uptime - 1 : 0) * 1000;
     number_parse(lost_data_find(info, "\nloaded_ms_ago:"), &ago);
     return clock_unix_ms() - ago;
+}
+
+/* Whether this node had the stream until the primary stopped, and found it stopped until this start.
+ * Any file that was saved during that stream would name a position in it. */
+static bool lost_data_was_watched(struct bytes info, const struct lost_data_question *question,
+    const struct lost_data_answer *answer)
+{
+    int64_t started = lost_data_find_start(info, answer);
+    return question->closed_ms != 0 && started > question->closed_ms - YOUNG_S * 1000 &&
+           started - MAX(question->closed_ms, question->current_ms) < WATCHED_MS;
 }
 
 static bool lost_data_has_restarted(struct bytes info, const struct lost_data_question *question,
@@ -445,6 +458,7 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
         lost_data_find(info, "\njson_used:").len == 0 && !lost_data_has_json_module(info));
     processes->asked_ms = lost_data_find_number(info, "\nserver_time_usec:") / 1000;
     answer.was_flushed = lost_data_was_flushed(info, question, processes);
+    answer.was_watched = processes->followed[0] && lost_data_was_watched(info, question, &answer);
     answer.started_empty = answer.loaded == LOADED_NOTHING ||
                            (answer.loaded == LOADED_RDB &&
                                lost_data_find_number(info, "\nrdb_last_load_keys_loaded:") == 0);

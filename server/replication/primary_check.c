@@ -60,6 +60,13 @@ int64_t primary_check_current_ms(const struct primary_link *link)
     return link->stopped_ms > current ? link->stopped_ms : current;
 }
 
+void primary_check_note_closed(struct primary_link *link)
+{
+    int64_t silence = clock_monotonic_ms() - link->stream.received_ms;
+    bool was_alive = silence < WATCH_GAP_MS && silence < primary_socket_timeout_ms();
+    link->closed_ms = was_alive ? clock_unix_ms() : 0;
+}
+
 void primary_check_note_stopped(struct primary_link *link)
 {
     int64_t now = clock_unix_ms();
@@ -319,6 +326,7 @@ struct lost_data_question primary_check_make_question(struct primary_link *link,
         .written_offset = link->stream.applier.written_offset,
         .unseen_offset = link->unseen_offset,
         .current_ms = primary_check_current_ms(link),
+        .closed_ms = link->closed_ms,
         .was_loading = link->loading_ms && clock_monotonic_ms() - link->loading_ms < JUST_NOW_MS,
         .sibling_offset =
             primary_check_find_sibling_offset(&link->target.node, journal_offset(journal)),

@@ -20,6 +20,7 @@ struct primary_link {
     int64_t loading_ms;    /* monotonic: when the primary last answered with -LOADING; 0: never */
     int64_t doubted_ms;    /* monotonic: since when the primary lacks data; 0: it does not */
     int64_t stopped_ms;    /* Unix: until when the primary is known to have taken no more writes */
+    int64_t closed_ms;     /* see struct lost_data_question */
     int64_t unseen_offset; /* see struct lost_data_question */
     struct lost_data_processes processes; /* of this target */
     enum lost_data doubt;                 /* what was last logged since `doubted_ms` */
@@ -40,6 +41,8 @@ struct primary_link {
  * it has a link on the cluster bus, or only this node suspects it, without having seen it crash.
  * False outside a cluster. */
 bool primary_check_seems_running(const struct primary_link *link);
+/* The connection that carried the stream has ended. */
+void primary_check_note_closed(struct primary_link *link);
 /* The primary refuses connections, or is loading. The data here stays current as long as that
  * lasts. */
 void primary_check_note_stopped(struct primary_link *link);

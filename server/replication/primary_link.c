@@ -349,6 +349,7 @@ static enum end primary_link_sync(struct primary_link *link, struct error *error
         return end;
     memcpy(link->last.id, answer.id, sizeof(link->last.id));
     end = primary_link_apply(link, error);
+    primary_check_note_closed(link);
     link->last.offset = link->stream.applier.offset;
     return end;
 }
@@ -440,7 +441,7 @@ static void primary_link_take_target(struct primary_link *link)
         link->target.data = before.data;
         return;
     }
-    link->doubted_ms = link->loading_ms = link->stopped_ms = 0;
+    link->doubted_ms = link->loading_ms = link->stopped_ms = link->closed_ms = 0;
     link->has_followed = link->is_sync_denied = false;
     if (!link->target.host[0])
         link->succession = PRIMARY_LINK_SAME;

@@ -524,9 +524,40 @@ Test(last_copy_lagging, copy_of_an_empty_primary_does_not_win_over_a_full_siblin
     wait_until(20000, node_in_sync(empty, primary));
     cr_assert_eq(node_integer(empty, "DBSIZE"), 0);
     node_kill(primary);
-    wait_until(30000, node_has_role(empty, "master") || node_log_has(empty, "has more data"));
+    wait_until(30000, node_has_role(empty, "master") || node_log_has(empty, "may have more data"));
     cr_assert(node_has_role(empty, "slave"));
     node_expect(full, "OK", "CLUSTER FAILOVER FORCE");
     wait_until(30000, node_in_sync(empty, full));
     cr_expect_eq(node_integer(empty, "DBSIZE"), KEYS);
+}
+
+/* The file was saved before the primary had a replica, so it has no replication ID. */
+static void restart_from_file_without_position(unsigned redis, int old_keys)
+{
+    struct cluster *cluster = cluster_start_mixed(redis, 3, 0, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, NULL);
+    cluster_fill(cluster, "{b}", old_keys);
+    node_expect(primary, "OK", "SAVE");
+    cluster_meet_node(cluster, replica);
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    cluster_wait_ok(cluster, 30000);
+    cluster_fill(cluster, "{b}", KEYS);
+    node_expect(primary, "OK", "SET {b}1 new");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(30000, node_has_role(replica, "master"));
+    node_expect(replica, "new", "GET {b}1");
+}
+
+Test(
+    last_copy_lagging, connected_replica_replaces_redis_with_a_file_from_before_its_time, LONG_TEST)
+{
+    restart_from_file_without_position(01, KEYS / 3);
+}
+
+Test(last_copy_lagging, connected_replica_replaces_slotd_with_the_same_keys_and_older_values,
+    LONG_TEST)
+{
+    restart_from_file_without_position(0, KEYS);
 }
