@@ -79,7 +79,10 @@ bool guard_check_retire(const struct model *model, int node, struct error *error
         return true;
     for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++) {
         const struct model_slot *slot = &model->slots[s];
-        if (slot->migrating_to == node || slot->importing_at == node ||
+        bool is_imported = slot->owner == node && slot->importing_at != MODEL_NOBODY &&
+                           !model_node_is_lost(model->nodes[slot->importing_at]) &&
+                           !open_slots_is_leftover(model, s); /* its source has failed over */
+        if (slot->migrating_to == node || slot->importing_at == node || is_imported ||
             (slot->source == node && slot->migrating_to != MODEL_NOBODY))
             return guard_fail_open(model, node, s, error);
     }

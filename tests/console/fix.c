@@ -1015,6 +1015,10 @@ Test(console_fix, keys_return_to_two_sources_that_have_failed_over_on_redis, LON
         wait_until(60000, node_has_role(successors[i], "master"));
     }
     wait_until(20000, strstr(node_text(target, "CLUSTER INFO"), "cluster_slots_fail:2\r") != NULL);
+    cr_expect(slotctl("-p %d --yes replace %d %s --accept-loss", node_port(target),
+                  node_port(successors[0]), node_address(cluster_add_node(cluster, NULL))) == 1 &&
+                  slotctl_printed("one end of its move"),
+        "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes fix slots-open", node_port(target)), 0, "%s", slotctl_output);
     for (int i = 0; i < 2; i++)
         node_expect(successors[i], "v", "GET %s", keys[i]);
