@@ -335,6 +335,17 @@ Test(loss_reports, a_count_from_before_the_first_key_does_not_hide_a_loss, LONG_
     expect_estimated_loss();
 }
 
+Test(loss_reports, a_count_from_after_a_first_loss_does_not_hide_a_second, LONG_TEST)
+{
+    restart_unseen_primary("k", false);
+    expect_estimated_loss();
+    cluster_fill(cluster, "k", KEYS);
+    node_kill(cluster->nodes[1]);
+    node_restart(cluster->nodes[1]);
+    cluster_wait_ok(cluster, 20000);
+    expect_estimated_loss();
+}
+
 Test(loss_reports, one_empty_shard_does_not_hide_another, LONG_TEST)
 {
     restart_unseen_primary("k", false);
