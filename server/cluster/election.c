@@ -452,7 +452,6 @@ static bool election_has_fuller_sibling(
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
         if (node != cluster->myself && node->primary == cluster->myself->primary &&
-            election_has_more_writes(node, replication->offset) &&
             node->offset / 2 > replication->offset && link_is_up(node) &&
             !node_has(node, NODE_FAIL | NODE_PFAIL))
             return true;
