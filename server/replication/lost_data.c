@@ -276,10 +276,9 @@ static enum lack lost_data_judge_rdb(struct bytes info, const struct lost_data_q
     int64_t end = offset <= 0 && is_slotd ? lost_data_find_number(info, "\nmaster_repl_offset:") -
                                                 LOST_DATA_CONTROL_BYTES
                                           : offset - 1;
-    bool is_older =
-        (offset > 0 && lack == LACK_YES) ||
-        (end <= MAX(question->have->offset, question->unseen_offset) &&
-            (lost_data_is_clearly_less(answer->keys) || (is_slotd && answer->was_watched)));
+    bool is_older = (offset > 0 && lack == LACK_YES) ||
+                    (end <= MAX(question->have->offset, question->unseen_offset) &&
+                        lost_data_is_clearly_less(answer->keys));
     return is_recent && is_older ? LACK_YES : LACK_PERHAPS;
 }
 
