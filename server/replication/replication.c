@@ -193,6 +193,19 @@ bool replication_lead(void)
     return role_try_lead();
 }
 
+/* If Redis or Valkey is killed during a save, its child process keeps the connection open. The stream
+ * is then silent, and the new process announces less than has arrived here. */
+static bool replication_break_orphaned(uint64_t primary_offset)
+{
+    enum { SILENT_MS = 10 }; /* a running stream can overtake the message with the offset */
+    struct primary_link_status link = primary_link_status();
+    struct primary_connection connection;
+    return link.state == REPLICATION_CONNECTED &&
+           primary_offset < (uint64_t)journal_offset(journal) &&
+           clock_boot_ms() - link.last_io_ms >= SILENT_MS && primary_socket_describe(&connection) &&
+           primary_socket_break(connection.peer, false);
+}
+
 /* A host that was reset has closed no connection. The next retransmission would show that, but it
  * may come long after the primary has stopped waiting for its replicas (health.c). A primary that
  * is far ahead has probably just been cut off, and a new connection would need a full sync. */
@@ -203,6 +216,10 @@ void replication_check_connection(uint64_t primary_offset)
     if ((primary_offset <= reach || !primary_link_is_up()) && primary_socket_break_stalled())
         log_write(LOG_NOTICE, "Reconnecting to the primary, because it is reachable on the cluster "
                               "bus but does not answer on the replication connection");
+    else if (replication_break_orphaned(primary_offset))
+        log_write(LOG_NOTICE,
+            "Reconnecting to the primary, because it announces a lower offset than "
+            "this replica has, and may have restarted");
     full_sync_note_reconnection();
     primary_link_retry();
 }

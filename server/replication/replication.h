@@ -37,7 +37,7 @@ bool replication_follow(
     const struct node_id *node, const char *host, int port, enum primary_data data);
 bool replication_lead(void);
 /* For the cluster: the primary is reachable, may have restarted, and has this offset. A connection
- * to it that is waiting for a TCP retransmission is replaced, and a pause between two attempts
+ * to it that is waiting for a TCP retransmission, or has outlived that process, is replaced, and a pause between two attempts
  * ends. */
 void replication_check_connection(uint64_t primary_offset);
 /* The data of this replica is incomplete: it can't take over or save until it has had a full

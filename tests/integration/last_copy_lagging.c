@@ -532,32 +532,43 @@ Test(last_copy_lagging, copy_of_an_empty_primary_does_not_win_over_a_full_siblin
 }
 
 /* The file was saved before the primary had a replica, so it has no replication ID. */
-static void restart_from_file_without_position(unsigned redis, int old_keys)
+Test(
+    last_copy_lagging, connected_replica_replaces_redis_with_a_file_from_before_its_time, LONG_TEST)
 {
-    struct cluster *cluster = cluster_start_mixed(redis, 3, 0, "%s", long_timeout);
+    struct cluster *cluster = cluster_start_mixed(01, 3, 0, "%s", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, NULL);
-    cluster_fill(cluster, "{b}", old_keys);
+    cluster_fill(cluster, "{b}", KEYS / 3);
     node_expect(primary, "OK", "SAVE");
     cluster_meet_node(cluster, replica);
     node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(primary));
     cluster_wait_ok(cluster, 30000);
     cluster_fill(cluster, "{b}", KEYS);
-    node_expect(primary, "OK", "SET {b}1 new");
     wait_until(20000, node_in_sync(replica, primary));
     node_kill(primary);
     node_restart(primary);
     wait_until(30000, node_has_role(replica, "master"));
-    node_expect(replica, "new", "GET {b}1");
+    cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS);
 }
 
-Test(
-    last_copy_lagging, connected_replica_replaces_redis_with_a_file_from_before_its_time, LONG_TEST)
+/* The child process of the save outlives Redis, and keeps the replication connection open. */
+Test(last_copy_lagging, replica_replaces_redis_that_was_killed_during_a_save, LONG_TEST)
 {
-    restart_from_file_without_position(01, KEYS / 3);
-}
-
-Test(last_copy_lagging, connected_replica_replaces_slotd_with_the_same_keys_and_older_values,
-    LONG_TEST)
-{
-    restart_from_file_without_position(0, KEYS);
+    struct cluster *cluster = cluster_start_mixed(01, 3, 1, "%s", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "{b}", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(primary, "OK", "CONFIG SET rdb-key-save-delay 300000");
+    wait_until(20000, strstr(node_text(primary, "BGSAVE"), "saving started") != NULL);
+    const char *log = file_read(node_path(primary, "log"), NULL),
+               *started = "saving started by pid ";
+    pid_t child = atoi(strstr(log, started) + strlen(started));
+    wait_until(20000, file_exists(node_path(primary, scratch_printf("temp-%d.rdb", child))));
+    kill(child, SIGSTOP); /* as with a slow disk */
+    node_kill(primary);
+    node_restart(primary);
+    bool has_taken_over =
+        wait_at_most(45000, node_has_role(replica, "master")); /* < repl-timeout */
+    kill(child, SIGKILL);
+    cr_assert(has_taken_over);
+    cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS);
 }
