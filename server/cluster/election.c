@@ -634,6 +634,9 @@ void election_take_over(struct cluster *cluster)
     if (link.primary_lost_data)
         ownership_close_empty_leftovers(cluster);
     outgoing_pong_to_all_before(cluster, old);
+    /* The outbound link may still lead to the child process of a Redis that was killed. */
+    if (link.primary_lost_data && !old->is_slotd && old->inbound != NULL)
+        outgoing_ping(cluster, old->inbound, MESSAGE_PONG);
     manual_failover_end(cluster);
 }
 
