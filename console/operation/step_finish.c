@@ -44,17 +44,16 @@ static const struct plan_step *step_finish_find_resync(const struct plan *plan)
                : NULL;
 }
 
-/* Writes between the promotion and the restart can't be counted, so the restart itself is reported.
- * A replica of slotd would have taken over with them, or have saved them. */
-static void step_finish_save_loss(struct operation *operation, const struct plan_step *failover)
+/* The failover replaces the history that would show what a restart has lost, so the restart itself
+ * is reported. A replica of slotd would have taken over with the writes, or have saved them. */
+static void step_finish_save_loss(struct operation *operation, int restarted, int successor)
 {
-    const struct model_node *node = step_node_in_model(operation, failover->node);
-    if (step_finish_find_restart(operation, failover->node) != NULL && !model_node_is_slotd(node) &&
+    const struct model_node *node = step_node_in_model(operation, restarted);
+    if (step_finish_find_restart(operation, restarted) != NULL && !model_node_is_slotd(node) &&
         node->figures.aof == MODEL_AOF_OFF)
-        last_seen_save_warning(operation->options.model, &node->id,
-            "writes may be lost: %s was restarted just after it had taken over, and has no "
-            "append-only file",
-            step_node_name(operation, failover->node));
+        last_seen_save_warning(operation->options.model, &operation->plan.nodes[successor].id,
+            "writes may be lost: %s was restarted during a failover, and has no append-only file",
+            step_node_name(operation, restarted));
 }
 
 static void step_finish_poll(struct operation *operation);
@@ -79,7 +78,9 @@ static void step_finish_decide(struct operation *operation)
         fault = step_finish_find_fault(operation, &plan->steps[i]);
     }
     if (failover != NULL)
-        step_finish_save_loss(operation, failover);
+        step_finish_save_loss(operation, failover->node, failover->node);
+    if (failover != NULL && plan->mode == PLAN_FAILOVER_PLAIN)
+        step_finish_save_loss(operation, failover->peer, failover->node);
     if (fault == NULL)
         step_end_succeeded(operation);
     else if (fault == step_finish_silent && !operation->cancelling &&

@@ -607,6 +607,33 @@ Test(console_takeover, failover_raises_no_epoch_on_the_source_of_a_move, LONG_TE
     cr_expect(slotctl_printed("bumping"), "%s", slotctl_output);
 }
 
+/* The replica is saving, so the failover waits. The keys are the same afterwards, but not their values. */
+Test(console_takeover, a_restart_of_redis_during_its_failover_is_reported, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(
+        3, 1, "cluster-node-timeout 60000\nsave 3600 1\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    const char *output = scratch_path("failover.out");
+    int port = node_port(replica);
+    cluster_fill(cluster, "{b}", 100);
+    node_expect(primary, "OK", "SAVE");
+    node_expect(primary, "OK", "SET {b}1 newer");
+    slotctl_wait_clean(cluster);
+    node_expect(replica, "OK", "CONFIG SET rdb-key-save-delay 100000");
+    pid_t pid = slotctl_start(output, scratch_printf("-p %d --yes failover %d", port, port));
+    wait_until(20000, node_info_number(replica, "rdb_bgsave_in_progress") == 1);
+    kill(pid, SIGSTOP);
+    node_expect(replica, "OK", "CONFIG SET rdb-key-save-delay 0");
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(30000, node_in_sync(replica, primary));
+    kill(pid, SIGCONT);
+    waitpid(pid, NULL, 0);
+    slotctl("-p %d check", port);
+    cr_expect(slotctl_printed("lost"), "%s%s", file_read(output, NULL), slotctl_output);
+}
+
 /* The node takes the slot, and then reads a message in which the owner still claims it. Returns
  * whether it has kept the slot. */
 static bool ignores_delayed_claim(struct node *node, struct node *owner, int slot)
