@@ -549,10 +549,39 @@ static bool local_is_gone(const char *dir, uint16_t port, pid_t pid)
                     : !local_is_busy(port) && local_find_process(dir, port) == 0;
 }
 
+static bool local_is_rewriting(struct client *client, uint16_t port)
+{
+    static const struct bytes argv[] = { { "INFO", 4 }, { "persistence", 11 } };
+    struct bytes info;
+    struct error error;
+    redisReply *reply = local_ask(client, port, argv, 2, 0, &error);
+    bool is_rewriting =
+        reply_text(reply, &info) && (reply_field_number(info, "aof_rewrite_in_progress", 0) != 0 ||
+                                        reply_field_number(info, "aof_rewrite_scheduled", 0) != 0);
+    if (reply != NULL)
+        freeReplyObject(reply);
+    return is_rewriting;
+}
+
+/* Returns the reply to SHUTDOWN, if there is one. Redis and Valkey refuse while they write the
+ * append-only file after a full sync, so there is a second attempt when that has ended. */
+static redisReply *local_shut_down(struct client *client, uint16_t port, int64_t limit_ms)
+{
+    static const struct bytes argv[] = { { "SHUTDOWN", 8 }, { "SAVE", 4 } };
+    int64_t start = client_now();
+    struct error error;
+    redisReply *reply = local_ask(client, port, argv, 2, limit_ms, &error);
+    if (!reply_is_error(reply))
+        return reply;
+    freeReplyObject(reply);
+    while (local_is_rewriting(client, port) && client_now() - start < limit_ms)
+        client_run_for(client, POLL_MS);
+    return local_ask(client, port, argv, 2, limit_ms, &error);
+}
+
 bool local_stop(struct client *client, const char *dir, uint16_t port, enum local_check check,
     int64_t limit_ms, bool *was_running, struct error *error)
 {
-    static const struct bytes shutdown_words[] = { { "SHUTDOWN", 8 }, { "SAVE", 4 } };
     char folder[LOCAL_PATH_MAX], said[LOCAL_PATH_MAX];
     struct error why = { "" };
     *was_running = false;
@@ -580,7 +609,7 @@ bool local_stop(struct client *client, const char *dir, uint16_t port, enum loca
             "add --accept-loss",
             port, why.text);
     int64_t start = client_now();
-    redisReply *reply = is_ours ? local_ask(client, port, shutdown_words, 2, limit_ms, &why) : NULL;
+    redisReply *reply = is_ours ? local_shut_down(client, port, limit_ms) : NULL;
     if (reply_is_error(reply)) {
         error_set(error, "node %u refuses to shut down: %.200s", port, reply->str);
         freeReplyObject(reply);
