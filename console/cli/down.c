@@ -5,6 +5,7 @@
 #include "console/client/client.h"
 #include "console/model/guard.h"
 #include "console/model/poll.h"
+#include "console/model/recovery.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/local_copy.h"
 #include "console/operation/move_recount.h"
@@ -34,6 +35,11 @@ static bool down_check_node(
     if (its->contact != MODEL_ANSWERED)
         return error_set(error, "slotctl can't check whether node %u would save its data (%.200s)",
             port, its->trouble);
+    if (!model_node_is_slotd(its) && recovery_is_last_copy(model, node))
+        return error_set(error,
+            "replica %u has keys that its primary lacks, and would delete them after the restart: "
+            "run slotctl check first",
+            port);
     const char *appendonly = its->settings.values[SETTING_APPENDONLY];
     if (!finding_has_figures(its) && appendonly[0] == '\0')
         return error_set(error,

@@ -45,9 +45,8 @@ static bool up_read_number(
     return text == NULL || cli_read_number(cli, name, text, min, max, number);
 }
 
-/* Without --port, the command applies to the nodes in the folder, if their ports are
- * consecutive. */
-static void up_read_folder(struct up *up, const char *const *values)
+/* Without --port, the command applies to the nodes in the folder. Returns an exit code. */
+static int up_read_folder(struct up *up, const char *const *values)
 {
     uint16_t ports[LOCAL_NODES_MAX];
     size_t count;
@@ -55,14 +54,20 @@ static void up_read_folder(struct up *up, const char *const *values)
     up->count = DEFAULT_NODES;
     up->port = DEFAULT_PORT;
     up->replicas = DEFAULT_REPLICAS;
-    if (values[UP_PORT] != NULL || !local_list(up->dir, ports, &count, &error) || count < 3 ||
-        ports[count - 1] - ports[0] != (int)count - 1)
-        return;
+    if (values[UP_PORT] != NULL || !local_list(up->dir, ports, &count, &error) || count == 0)
+        return CLI_DONE;
+    for (size_t i = 1; i < count; i++)
+        if (ports[i] != ports[0] + i)
+            return cli_fail(up->cli, CLI_USAGE,
+                "%.200s has nodes from port %u to %u, but none with port %zu: choose the nodes to "
+                "start with --port and --nodes",
+                up->dir, ports[0], ports[count - 1], ports[0] + i);
     up->port = ports[0];
-    if (values[UP_NODES] != NULL)
-        return;
-    up->count = (int64_t)count;
-    up->replicas = count < DEFAULT_NODES ? 0 : DEFAULT_REPLICAS;
+    if (values[UP_NODES] == NULL && count >= 3) {
+        up->count = (int64_t)count;
+        up->replicas = count < DEFAULT_NODES ? 0 : DEFAULT_REPLICAS;
+    }
+    return CLI_DONE;
 }
 
 static int up_read_options(struct up *up, const struct cli_arguments *arguments)
@@ -72,8 +77,8 @@ static int up_read_options(struct up *up, const struct cli_arguments *arguments)
     up->dir = values[UP_DIR];
     if (up->dir == NULL || up->dir[0] == '\0')
         return cli_fail(cli, CLI_USAGE, "up needs --dir DIR: the directory for the nodes' files");
-    up_read_folder(up, values);
-    if (!up_read_number(cli, "--nodes", values[UP_NODES], 1, LOCAL_NODES_MAX, &up->count) ||
+    if (up_read_folder(up, values) != CLI_DONE ||
+        !up_read_number(cli, "--nodes", values[UP_NODES], 1, LOCAL_NODES_MAX, &up->count) ||
         !up_read_number(cli, "--port", values[UP_PORT], 1, LAST_PORT, &up->port) ||
         !up_read_number(cli, "--replicas", values[UP_REPLICAS], 0, 100, &up->replicas))
         return CLI_USAGE;
@@ -219,12 +224,13 @@ static int up_wait_for_cluster(struct up *up)
     for (size_t i = 0; i < cli->model->node_count; i++)
         if (up_is_alone(cli->model->nodes[i]))
             buffer_printf(&alone, " 127.0.0.1:%u", cli->model->nodes[i]->address.port);
-    int code = alone.len == 0 ? wait_until_cluster_is(cli, WAIT_SYNCED, cli_whole_ms(cli))
-                              : cli_fail(cli, CLI_PROBLEM,
-                                    "a cluster already exists, but some of these nodes aren't in "
-                                    "it; to add them: %s add%.*s",
-                                    client_command(cli->client, member).text,
-                                    BYTES_SHOWN(buffer_bytes(&alone), 500));
+    int code =
+        alone.len == 0
+            ? wait_until_cluster_is(cli, WAIT_SYNCED, cli_whole_ms(cli))
+            : cli_fail(cli, CLI_PROBLEM,
+                  "a cluster already exists, but some of these nodes aren't in it. If one has lost "
+                  "its files, run slotctl check. Otherwise, to add them: %s add%.*s",
+                  client_command(cli->client, member).text, BYTES_SHOWN(buffer_bytes(&alone), 500));
     buffer_free(&alone);
     return code;
 }
@@ -267,8 +273,9 @@ static bool up_may_have_keys(const struct model *model, int replica)
 /* slotd replaces a primary that restarts empty, but doesn't recognize every outdated RDB file. */
 static bool up_would_copy_empty_primary(const struct model *model, int replica)
 {
+    const struct model_node *node = model->nodes[replica];
     return up_may_have_keys(model, replica) &&
-           !recovery_notices_empty_primary(model->nodes[replica]);
+           (node->no_failover || !recovery_notices_empty_primary(node));
 }
 
 /* A seed that doesn't answer has no ID, and may be in the model beside the member. */
@@ -510,11 +517,11 @@ const struct cli_command up_command = {
         "A Redis or Valkey replica copies its primary, even one with fewer keys. So slotctl "
         "first copies the files of these servers to DIR/before-up-*, unless slotctl down has "
         "stopped a healthy cluster, and no file has changed since. It never deletes such a copy. "
-        "It doesn't start a primary without a data file if such a replica has keys. If any replica "
-        "with keys "
-        "is already running, an RDB file isn't enough either. After a restart, it reports "
-        "the "
-        "losses that slotctl check would report; smaller ones can go unnoticed.\n"
+        "It doesn't start a primary without a data file if a Redis or Valkey replica has keys. If "
+        "a replica of any kind is running with keys, the primary needs an append-only file; only "
+        "an empty primary that a slotd replica will replace is started without one. "
+        "After a restart, it reports the losses that slotctl check would report; smaller ones can "
+        "go unnoticed.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

@@ -331,6 +331,57 @@ Test(console_up, a_primary_with_only_an_rdb_file_waits_for_the_takeover, LONG_TE
     cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
 }
 
+static void lose_first_primary_and_its_files(int port)
+{
+    shell_run(20000, NULL,
+        "kill -9 $(cat nodes/%1$d/node.pid) && rm -rf nodes/%1$d/appendonlydir nodes/%1$d/dump.rdb",
+        port);
+    wait_until(20000, slotctl("-p %d exec PING", port) == 3);
+}
+
+Test(console_up, an_empty_primary_is_not_started_if_its_replica_would_not_take_over, LONG_TEST)
+{
+    int port = start_with_keys();
+    client_expect(client_open(port + 3), "OK", "CONFIG SET cluster-replica-no-failover yes");
+    lose_first_primary_and_its_files(port);
+    cr_expect(slotctl("up --dir nodes") == 1 && slotctl_printed("could lose its keys"), "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
+}
+
+Test(console_up, down_refuses_if_a_redis_replica_has_the_last_copy, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    int port = start_with_keys();
+    client_expect(client_open(port + 3), "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    lose_first_primary_and_its_files(port);
+    shell_run(20000, NULL,
+        "cd nodes/%d && redis-server node.conf --appendonly no && echo appendonly no >>node.conf",
+        port);
+    wait_until(20000, (slotctl("-p %d check", port + 1), slotctl_printed("but its primary")));
+    cr_expect(slotctl("down --dir nodes --yes") == 1 && slotctl_printed("that its primary lacks"),
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
+}
+
+Test(console_up, down_waits_for_the_first_append_only_file_of_redis, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct client *primary = client_open(start_with_keys());
+    client_expect(primary, "OK", "CONFIG SET appendonly no rdb-key-save-delay 5000");
+    client_expect(primary, "OK", "CONFIG SET appendonly yes");
+    client_expect(primary, "OK", "CONFIG SET rdb-key-save-delay 0");
+    cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
+}
+
+Test(console_up, a_missing_node_does_not_make_up_create_another_cluster)
+{
+    shell_run(20000, NULL,
+        "for p in 7400 7402 7403; do mkdir -p nodes/$p && touch nodes/$p/node.conf; done");
+    cr_expect(slotctl("up --dir nodes --dry-run") == 2 && slotctl_printed("none with port 7401"),
+        "%s", slotctl_output);
+}
+
 #define TEST_REDIS_AND_VALKEY(name)                                                                \
     Test(console_up, name##_redis, LONG_TEST)                                                      \
     {                                                                                              \
