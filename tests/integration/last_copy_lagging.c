@@ -474,7 +474,7 @@ Test(last_copy_lagging, replica_does_not_replace_a_redis_primary_that_has_shrunk
     node_stop(primary);
     node_restart(primary);
     node_restart(replica);
-    wait_until(60000, node_has_role(replica, "master") || node_in_sync(replica, primary));
+    wait_until(60000, node_has_role(primary, "slave") || node_in_sync(replica, primary));
     cr_assert(node_has_role(primary, "master") && node_has_role(replica, "slave"));
     cr_expect_eq(node_integer(replica, "DBSIZE"), 1);
     cr_expect_eq(count_copies(replica), 1);
