@@ -86,8 +86,8 @@ enum lost_keys_result lost_keys_find_empty_start(
         !lost_keys_may_have_restarted_empty(node, INT64_MAX) ||
         strcmp(node->last_seen.run_id, node->run_id) == 0)
         return LOST_KEYS_NONE;
-    if (node->figures.loaded_aof && node->last_seen.wall != 0 && node->last_seen.keys == 0 &&
-        seen_keys == 0)
+    if (node->figures.loaded_aof && node->last_seen.saving == MODEL_SAVES_AOF &&
+        node->last_seen.keys == 0 && seen_keys == 0)
         return LOST_KEYS_NONE; /* it still has its file, and may never have had a key */
     struct lost_keys_estimate estimate = lost_keys_estimate(model, node);
     int64_t most = MAX(node->figures.keys, seen_keys);
