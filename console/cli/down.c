@@ -35,9 +35,9 @@ static bool down_check_node(
     if (its->contact != MODEL_ANSWERED)
         return error_set(error, "slotctl can't check whether node %u would save its data (%.200s)",
             port, its->trouble);
-    if (!model_node_is_slotd(its) && recovery_is_last_copy(model, node))
+    if (recovery_is_last_copy(model, node))
         return error_set(error,
-            "replica %u has keys that its primary lacks, and would delete them after the restart: "
+            "replica %u has keys that its primary lacks, and could lose them in the restart: "
             "run slotctl check first",
             port);
     const char *appendonly = its->settings.values[SETTING_APPENDONLY];
