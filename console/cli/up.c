@@ -29,7 +29,8 @@ enum {
 struct up {
     struct cli *cli;
     const char *dir;
-    int64_t count, port, replicas; /* port: of the first node */
+    int64_t count, replicas;
+    uint16_t ports[LOCAL_NODES_MAX]; /* the names of the nodes' folders, in ascending order */
     struct address nodes[LOCAL_NODES_MAX];
     char server[LOCAL_PATH_MAX];
     char down[LOCAL_PATH_MAX + 40]; /* the command that stops the nodes */
@@ -45,50 +46,50 @@ static bool up_read_number(
     return text == NULL || cli_read_number(cli, name, text, min, max, number);
 }
 
-/* Without --port, the command applies to the nodes in the folder. Returns an exit code. */
-static int up_read_folder(struct up *up, const char *const *values)
+/* --port and --nodes must include all nodes of the folder, because these may be replicas that a
+ * restart of the others would empty. */
+static int up_choose_range(struct up *up, size_t existing, int64_t first)
 {
-    uint16_t ports[LOCAL_NODES_MAX];
-    size_t count;
-    struct error error;
-    up->count = DEFAULT_NODES;
-    up->port = DEFAULT_PORT;
-    up->replicas = DEFAULT_REPLICAS;
-    if (values[UP_PORT] != NULL || !local_list(up->dir, ports, &count, &error) || count == 0)
-        return CLI_DONE;
-    for (size_t i = 1; i < count; i++)
-        if (ports[i] != ports[0] + i)
+    long long last = first + up->count - 1;
+    if (last > LAST_PORT)
+        return cli_fail(up->cli, CLI_USAGE,
+            "--port: the last node would have port %lld, but the maximum is %d, because the "
+            "cluster bus port is %d higher",
+            last, LAST_PORT, ADDRESS_BUS_PORT_OFFSET);
+    for (size_t i = 0; i < existing; i++)
+        if (up->ports[i] < first || up->ports[i] > last)
             return cli_fail(up->cli, CLI_USAGE,
-                "%.200s has nodes from port %u to %u, but none with port %zu: choose the nodes to "
-                "start with --port and --nodes",
-                up->dir, ports[0], ports[count - 1], ports[0] + i);
-    up->port = ports[0];
-    if (values[UP_NODES] == NULL && count >= 3) {
-        up->count = (int64_t)count;
-        up->replicas = count < DEFAULT_NODES ? 0 : DEFAULT_REPLICAS;
-    }
+                "%.200s has a node with port %u, which is outside %lld-%lld: omit --port and "
+                "--nodes to start its nodes, or choose another --dir",
+                up->dir, up->ports[i], (long long)first, last);
+    for (int64_t i = 0; i < up->count; i++)
+        up->ports[i] = (uint16_t)(first + i);
     return CLI_DONE;
 }
 
+/* Without --port and --nodes, the command applies to the nodes in the folder, if it has enough for
+ * a cluster. */
 static int up_read_options(struct up *up, const struct cli_arguments *arguments)
 {
     struct cli *cli = up->cli;
     const char *const *values = arguments->values;
+    struct error error;
+    size_t existing;
     up->dir = values[UP_DIR];
     if (up->dir == NULL || up->dir[0] == '\0')
         return cli_fail(cli, CLI_USAGE, "up needs --dir DIR: the directory for the nodes' files");
-    if (up_read_folder(up, values) != CLI_DONE ||
-        !up_read_number(cli, "--nodes", values[UP_NODES], 1, LOCAL_NODES_MAX, &up->count) ||
-        !up_read_number(cli, "--port", values[UP_PORT], 1, LAST_PORT, &up->port) ||
-        !up_read_number(cli, "--replicas", values[UP_REPLICAS], 0, 100, &up->replicas))
+    if (!local_list(up->dir, up->ports, &existing, &error))
+        existing = 0;
+    bool is_as_in_folder = existing >= 3 && values[UP_PORT] == NULL && values[UP_NODES] == NULL;
+    int64_t first = existing > 0 ? up->ports[0] : DEFAULT_PORT;
+    up->count = is_as_in_folder ? (int64_t)existing : DEFAULT_NODES;
+    up->replicas = up->count < DEFAULT_NODES ? 0 : DEFAULT_REPLICAS;
+    if (!up_read_number(cli, "--nodes", values[UP_NODES], 1, LOCAL_NODES_MAX, &up->count) ||
+        !up_read_number(cli, "--port", values[UP_PORT], 1, LAST_PORT, &first) ||
+        !up_read_number(cli, "--replicas", values[UP_REPLICAS], 0, 100, &up->replicas) ||
+        (!is_as_in_folder && up_choose_range(up, existing, first) != CLI_DONE))
         return CLI_USAGE;
-    long long last = up->port + up->count - 1, least = 3 * (up->replicas + 1);
-    if (last > LAST_PORT) {
-        return cli_fail(cli, CLI_USAGE,
-            "--port: the last node would have port %lld, but the maximum is %d, because the "
-            "cluster bus port is %d higher",
-            last, LAST_PORT, ADDRESS_BUS_PORT_OFFSET);
-    }
+    long long least = 3 * (up->replicas + 1);
     if (up->count < least) {
         return cli_fail(cli, CLI_USAGE,
             "%lld nodes with %lld replica%s per primary make fewer than 3 primaries: use at least "
@@ -179,7 +180,7 @@ static bool up_probe(struct up *up)
 {
     for (int64_t i = 0; i < up->count; i++) {
         struct error error;
-        uint16_t port = (uint16_t)(up->port + i);
+        uint16_t port = up->ports[i];
         uint16_t client_port =
             local_client_port(up->dir, port, client_options(up->cli->client)->tls.on);
         up->nodes[i] =
@@ -245,8 +246,9 @@ static int up_create_cluster(struct up *up)
     return code == CLI_DONE ? wait_until_cluster_is(cli, WAIT_SYNCED, cli_whole_ms(cli)) : code;
 }
 
-/* From here on the cluster is that of these nodes, and not that of -h and -p. */
-static struct model *up_model(struct up *up)
+/* From here on the cluster is that of these nodes, and not that of -h and -p. members: more
+ * nodes to ask, or NULL. */
+static struct model *up_model(struct up *up, const struct topology *members)
 {
     struct cli *cli = up->cli;
     struct error error;
@@ -256,6 +258,9 @@ static struct model *up_model(struct up *up)
     struct model *model = cli_model_unasked(cli);
     for (int64_t i = 1; i < up->count; i++)
         model_add_seed(model, &up->nodes[i]);
+    for (size_t i = 0; members != NULL && i < members->count; i++)
+        if (members->nodes[i].address.port != 0 && !(members->nodes[i].flags & NODE_MYSELF))
+            model_add_seed(model, &members->nodes[i].address);
     if (model_poll_refresh(model, &error))
         return model;
     cli_fail(cli, CLI_NO_CONNECTION, "%s", error.text);
@@ -308,10 +313,16 @@ bool up_check_restart(const struct model *model, const struct address *address, 
         finding_command(model, model->nodes[replica]).text);
 }
 
-/* Returns an exit code. */
+/* If all nodes of the folder are down, replicas elsewhere may still be running. Returns an exit
+ * code. */
 static int up_check_restarts(struct up *up)
 {
-    struct model *model = up->stopped > 0 && up->stopped < up->count ? up_model(up) : NULL;
+    struct topology members = {};
+    for (int64_t i = 0; up->stopped == up->count && i < up->count && members.count == 0; i++)
+        local_read_topology(up->dir, up->ports[i], &members);
+    bool may_run = up->stopped < up->count || members.count > 1;
+    struct model *model = up->stopped > 0 && may_run ? up_model(up, &members) : NULL;
+    topology_free(&members);
     struct error error;
     up->cli->error[0] = '\0'; /* nodes that don't answer are no reason to stop here */
     if (model != NULL)
@@ -320,7 +331,7 @@ static int up_check_restarts(struct up *up)
         return cli_fail(up->cli, CLI_PROBLEM, "no node was started: %s", error.text);
     for (int64_t i = 0; model != NULL && i < up->count; i++)
         if (!up->running[i] &&
-            !up_check_restart(model, &up->nodes[i], up->dir, (uint16_t)(up->port + i), &error))
+            !up_check_restart(model, &up->nodes[i], up->dir, up->ports[i], &error))
             return cli_fail(up->cli, CLI_PROBLEM, "no node was started: %s", error.text);
     return CLI_DONE;
 }
@@ -329,7 +340,7 @@ static bool up_start_node(struct up *up, int64_t i)
 {
     struct cli *cli = up->cli;
     struct error error;
-    uint16_t port = (uint16_t)(up->port + i);
+    uint16_t port = up->ports[i];
     if (!local_start(cli->client, up->dir, port, up->server, cli_whole_ms(cli), &error)) {
         cli_fail(cli, CLI_PROBLEM, "%s", error.text);
         return false;
@@ -352,14 +363,14 @@ static int up_copy_files(struct up *up)
         local_copy_is_needless(up->dir))
         return CLI_DONE;
     for (int64_t i = 0; i < up->count; i++) {
-        uint16_t port = (uint16_t)(up->port + i);
+        uint16_t port = up->ports[i];
         if (!up->running[i] && local_exists(up->dir, port))
             ports[count++] = port;
         starts_primary |= !up->running[i] && local_find_primary(up->dir, port) == 0;
     }
     for (int64_t i = 0; i < up->count && starts_primary; i++)
-        if (up->running[i] && local_find_primary(up->dir, (uint16_t)(up->port + i)) != 0)
-            ports[count++] = (uint16_t)(up->port + i);
+        if (up->running[i] && local_find_primary(up->dir, up->ports[i]) != 0)
+            ports[count++] = up->ports[i];
     if (count == 0)
         return CLI_DONE;
     if (!local_copy_create(up->dir, ports, count, up->copy, &error))
@@ -377,16 +388,18 @@ static bool up_start_replicas(struct up *up)
 {
     bool has_started = false;
     for (int64_t i = 0; i < up->count; i++) {
-        uint16_t primary = local_find_primary(up->dir, (uint16_t)(up->port + i));
-        int64_t index = primary - up->port;
-        if (up->running[i] || index < 0 || index >= up->count || up->running[index] ||
+        uint16_t primary = local_find_primary(up->dir, up->ports[i]);
+        int64_t index = 0;
+        while (index < up->count && up->ports[index] != primary)
+            index++;
+        if (up->running[i] || index == up->count || up->running[index] ||
             !local_starts_empty(up->dir, primary))
             continue;
         if (!up_start_node(up, i))
             return false;
         has_started = true;
     }
-    return !has_started || up_model(up) != NULL;
+    return !has_started || up_model(up, NULL) != NULL;
 }
 
 static bool up_start_nodes(struct up *up)
@@ -397,7 +410,7 @@ static bool up_start_nodes(struct up *up)
     if (has_copy && !up_start_replicas(up))
         return false;
     for (int64_t i = 0; i < up->count; i++) {
-        uint16_t port = (uint16_t)(up->port + i);
+        uint16_t port = up->ports[i];
         if (up->running[i])
             cli_print(cli, "%u is already running\n", port);
         if (up->running[i] || up->started[i])
@@ -446,7 +459,7 @@ static int up_start(struct up *up)
     int64_t begun = client_wall_clock();
     if (up_copy_files(up) != CLI_DONE || !up_start_nodes(up))
         return CLI_PROBLEM;
-    struct model *model = up_model(up);
+    struct model *model = up_model(up, NULL);
     if (model == NULL)
         return CLI_NO_CONNECTION;
     if (!up_is_cluster(up, model))
@@ -463,8 +476,7 @@ static void up_name_started(struct up *up, int code)
         struct error error;
         bool runs;
         count += !up->running[i] &&
-                 local_probe(up->cli->client, up->dir, (uint16_t)(up->port + i), &runs, &error) &&
-                 runs;
+                 local_probe(up->cli->client, up->dir, up->ports[i], &runs, &error) && runs;
     }
     char why[sizeof up->cli->error];
     memcpy(why, up->cli->error, sizeof why);
@@ -513,7 +525,8 @@ const struct cli_command up_command = {
     .description =
         "Intended for tests and for trying things out. Each node keeps its configuration, log and "
         "data in DIR/PORT. Running nodes are left alone, and stopped nodes are restarted with "
-        "their data. The command returns when the replicas are in sync.\n"
+        "their data. --port and --nodes must include all nodes that DIR has. The command returns "
+        "when the replicas are in sync.\n"
         "A Redis or Valkey replica copies its primary, even one with fewer keys. So slotctl "
         "first copies the files of these servers to DIR/before-up-*, unless slotctl down has "
         "stopped a healthy cluster, and no file has changed since. It never deletes such a copy. "

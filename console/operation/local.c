@@ -193,7 +193,7 @@ bool local_exists(const char *dir, uint16_t port)
     return local_path(dir, port, "node.conf", path, NULL) && !path_is_missing(path);
 }
 
-static bool local_read_topology(const char *dir, uint16_t port, struct topology *topology)
+bool local_read_topology(const char *dir, uint16_t port, struct topology *topology)
 {
     char name[VALUE_MAX] = "nodes.conf", path[LOCAL_PATH_MAX], *text = NULL;
     size_t size = 0;

@@ -4,6 +4,7 @@
 #define CONSOLE_OPERATION_LOCAL_H
 
 #include "common/error.h"
+#include "common/topology.h"
 #include "console/client/client.h"
 #include <stdint.h>
 #include <sys/types.h>
@@ -37,6 +38,8 @@ bool local_has_aof(const char *dir, uint16_t port);
 bool local_starts_empty(const char *dir, uint16_t port);
 /* Whether DIR/PORT has a node.conf. */
 bool local_exists(const char *dir, uint16_t port);
+/* Reads the node's nodes.conf. After a success, the caller frees the topology. */
+bool local_read_topology(const char *dir, uint16_t port, struct topology *topology);
 /* The port of its primary according to its nodes.conf; 0: it is no replica. */
 uint16_t local_find_primary(const char *dir, uint16_t port);
 /* Finds out whether the node of DIR/PORT runs. False and an error where something else uses its

@@ -376,10 +376,32 @@ Test(console_up, down_waits_for_the_first_append_only_file_of_redis, LONG_TEST)
 
 Test(console_up, a_missing_node_does_not_make_up_create_another_cluster)
 {
+    int port = port_reserve_row(4);
     shell_run(20000, NULL,
-        "for p in 7400 7402 7403; do mkdir -p nodes/$p && touch nodes/$p/node.conf; done");
-    cr_expect(slotctl("up --dir nodes --dry-run") == 2 && slotctl_printed("none with port 7401"),
+        "for p in %d %d %d; do mkdir -p nodes/$p && touch nodes/$p/node.conf; done", port, port + 2,
+        port + 3);
+    cr_expect(slotctl("up --dir nodes --dry-run") == 0 && slotctl_printed("start 3 nodes"), "%s",
+        slotctl_output);
+    cr_expect(
+        slotctl("up --dir nodes --nodes 3 --replicas 0") == 2 && slotctl_printed("is outside"),
         "%s", slotctl_output);
+}
+
+Test(console_up, a_running_replica_in_another_folder_is_not_emptied, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    int port = start_with_keys();
+    shell_run(
+        20000, NULL, "kill -9 $(cat nodes/%d/node.pid nodes/%d/node.pid)", port + 1, port + 2);
+    lose_first_primary_and_its_files(port);
+    shell_run(20000, NULL, "mkdir others && mv nodes/%d nodes/%d nodes/%d others", port + 3,
+        port + 4, port + 5);
+    wait_until(20000,
+        slotctl("-p %d exec PING", port + 1) == 3 && slotctl("-p %d exec PING", port + 2) == 3);
+    cr_expect(slotctl("up --dir nodes") == 1 && slotctl_printed("could lose its keys"), "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir others --yes --accept-loss"), 0, "%s", slotctl_output);
 }
 
 #define TEST_REDIS_AND_VALKEY(name)                                                                \
