@@ -166,14 +166,14 @@ static void bus_thread_report_primary_link(const struct cluster_view *view)
     uint16_t primary = view->nodes[view->myself].primary;
     bool has_stranger = primary != CLUSTER_NO_NODE && view->nodes[primary].flags & NODE_NO_ADDRESS;
     if (has_stranger && !bus_thread.has_stranger)
-        bus_thread.hooks->primary_connected(0);
+        bus_thread.hooks->primary_connected(0, false);
     bus_thread.has_stranger = has_stranger;
     for (size_t i = 0; primary != CLUSTER_NO_NODE && i < view->link_count; i++) {
         const struct cluster_view_link *link = &view->links[i];
         if (link->node != primary || !link->inbound || link->link == bus_thread.primary_link)
             continue;
         bus_thread.primary_link = link->link;
-        bus_thread.hooks->primary_connected(view->nodes[primary].offset);
+        bus_thread.hooks->primary_connected(view->nodes[primary].offset, link->is_restarted_peer);
     }
 }
 

@@ -23,8 +23,8 @@ struct cluster_hooks {
     void (*unpause)(void);
     /* This node's primary has opened a new link, as it does after a restart, and has announced this
      * replication offset. Also called, with 0, if a node with another ID answers at its address, as
-     * after a restart with an empty disk. */
-    void (*primary_connected)(uint64_t offset);
+     * after a restart with an empty disk. is_restarted_peer: see struct cluster_view_link. */
+    void (*primary_connected)(uint64_t offset, bool is_restarted_peer);
     bool (*is_replica)(void); /* also after `lead`, until a full resynchronization is loaded */
     void (*state)(bool ok, bool is_primary); /* the cluster is ok now, or down; this node's role */
     void (*awaits_replica)(bool awaits);     /* see cluster_awaits_replica */

@@ -118,6 +118,7 @@ static void cluster_view_copy_links(const struct cluster *cluster, struct cluste
             .link = link->id,
             .node = cluster_view_index_of(cluster, link->node),
             .inbound = link->inbound,
+            .is_restarted_peer = link->has_lower_offset && link->peer == LINK_PEER_OTHER,
             .created = link->created,
         };
     }

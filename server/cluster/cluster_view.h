@@ -31,7 +31,8 @@ struct cluster_view_link {
     uint64_t link;
     uint16_t node;
     bool inbound;
-    int64_t created; /* Unix ms */
+    bool is_restarted_peer; /* Redis or Valkey has announced a lower offset on it than before */
+    int64_t created;        /* Unix ms */
 };
 
 struct cluster_view_slots; /* shared by consecutive views as long as no slot changes */

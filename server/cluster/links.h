@@ -25,6 +25,9 @@ struct cluster_link {
     struct node_id sender_id;  /* inbound: the sender's ID in its last full header, known or not */
     int64_t created;
     bool has_repeated_fail; /* outbound: see election_repeat_fail */
+    /* Inbound: the sender has announced a lower offset than before. A process has one such link at
+     * a time, so unlike offset_fell, this can't be due to messages that overtake each other. */
+    bool has_lower_offset;
     enum link_peer peer;
     bool is_valkey;  /* according to the flags in its last message */
     uint64_t digest; /* of the other side's table of nodes, from the same message; 0: not known */

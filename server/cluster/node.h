@@ -72,7 +72,8 @@ struct cluster_node {
     int64_t offset_time;      /* when that arrived; 0: there was none since the start */
     int64_t offset_changed;   /* the offset is known to have changed after this time */
     int64_t offset_fell;      /* when a message last had a lower offset than the one before it */
-    uint64_t write_epoch;     /* in that message; see struct cluster_replication */
+    uint64_t inbound_offset;  /* in its last message on an inbound link */
+    uint64_t write_epoch;     /* in its last message; see struct cluster_replication */
     int64_t created;          /* when it was added to the table */
     int64_t ping_sent;        /* time of the PING that waits for its PONG; 0: none */
     int64_t pong_received;    /* time of the last PONG, or of another sign of life */

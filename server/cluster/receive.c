@@ -165,6 +165,10 @@ static void receive_from_member(struct cluster *cluster, const struct incoming *
         sender->offset_changed = sender->offset_time;
     if (sender->offset > in->message->offset)
         sender->offset_fell = cluster->now;
+    if (in->link->inbound) {
+        in->link->has_lower_offset |= in->message->offset < sender->inbound_offset;
+        sender->inbound_offset = in->message->offset;
+    }
     sender->offset = in->message->offset;
     sender->offset_time = cluster->now;
     sender->write_epoch = in->message->write_epoch;

@@ -193,46 +193,27 @@ bool replication_lead(void)
     return role_try_lead();
 }
 
-/* Until when the stream is suspected of having outlived its primary, by clock_boot_ms(); 0: it isn't.
- * Set by the bus thread, and cleared by any. */
-static _Atomic int64_t orphaned_until_ms;
-
-/* If Redis or Valkey is killed during a save, its child process keeps the connection open. The new
- * process then announces less than has arrived here. So can a running one, whose stream has overtaken
- * the message; but once that stream is silent, a partial resynchronization costs nothing. */
-static void replication_break_orphaned(void)
+/* If Redis or Valkey is killed during a save, its child process keeps the connection open. */
+static bool replication_break_orphaned(uint64_t primary_offset)
 {
-    enum { SILENT_MS = 10 };
-    int64_t now = clock_boot_ms();
-    if (now >= atomic_load(&orphaned_until_ms))
-        return;
-    struct primary_link_status link = primary_link_status();
     struct primary_connection connection;
-    if (link.state == REPLICATION_CONNECTED &&
-        (now - link.last_io_ms < SILENT_MS || primary_socket_has_input() ||
-            primary_link_is_behind()))
-        return;
-    if (atomic_exchange(&orphaned_until_ms, 0) != 0 && link.state == REPLICATION_CONNECTED &&
-        primary_socket_describe(&connection) && primary_socket_break(connection.peer, false))
-        log_write(LOG_NOTICE,
-            "Reconnecting to the primary, because it has announced a lower offset "
-            "than this replica has, and may have restarted");
+    return primary_link_is_up() && primary_offset < (uint64_t)journal_offset(journal) &&
+           primary_socket_describe(&connection) && primary_socket_break(connection.peer, false);
 }
 
 /* A host that was reset has closed no connection. The next retransmission would show that, but it
  * may come long after the primary has stopped waiting for its replicas (health.c). A primary that
  * is far ahead has probably just been cut off, and a new connection would need a full sync. */
-void replication_check_connection(uint64_t primary_offset)
+void replication_check_connection(uint64_t primary_offset, bool is_restarted_peer)
 {
-    enum { DRAIN_MS = 5000 }; /* to apply what was sent before a restart */
     uint64_t reach =
         (uint64_t)journal_offset(journal) + (uint64_t)config_number(CONFIG_REPL_BACKLOG_SIZE);
     if ((primary_offset <= reach || !primary_link_is_up()) && primary_socket_break_stalled())
         log_write(LOG_NOTICE, "Reconnecting to the primary, because it is reachable on the cluster "
                               "bus but does not answer on the replication connection");
-    else if (primary_offset < (uint64_t)journal_offset(journal))
-        atomic_store(&orphaned_until_ms, clock_boot_ms() + DRAIN_MS);
-    replication_break_orphaned();
+    else if (is_restarted_peer && replication_break_orphaned(primary_offset))
+        log_write(LOG_NOTICE,
+            "Reconnecting to the primary, because it has restarted with a lower offset");
     full_sync_note_reconnection();
     primary_link_retry();
 }
@@ -294,7 +275,6 @@ bool replication_begin_load(void)
 static void replication_tick(struct executor *executor, unsigned worker, unsigned workers)
 {
     full_sync_tick();
-    replication_break_orphaned();
 }
 
 bool replication_open(struct store *store, struct journal *the_journal, struct error *error)

@@ -39,7 +39,7 @@ bool replication_lead(void);
 /* For the cluster: the primary is reachable, may have restarted, and has this offset. A connection
  * to it that is waiting for a TCP retransmission, or has outlived that process, is replaced, and a pause between two attempts
  * ends. */
-void replication_check_connection(uint64_t primary_offset);
+void replication_check_connection(uint64_t primary_offset, bool is_restarted_peer);
 /* The data of this replica is incomplete: it can't take over or save until it has had a full
  * resynchronization. Its stream must be paused. Not within a turn. */
 void replication_note_incomplete(void);

@@ -558,6 +558,14 @@ Test(last_copy_lagging, replica_replaces_redis_that_was_killed_during_a_save, LO
     cluster_fill(cluster, "{b}", KEYS);
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(primary, "OK", "CONFIG SET rdb-key-save-delay 300000");
+    const char *meets = "cluster_stats_messages_meet_received:";
+    const char *before = strstr(node_text(replica, "CLUSTER INFO"), meets);
+    int count = before != NULL ? atoi(before + strlen(meets)) : 0;
+    node_expect(
+        primary, "OK", "CLUSTER MEET 127.0.0.1 %d", node_port(replica)); /* has the offset */
+    wait_until(20000, strstr(node_text(replica, "CLUSTER INFO"),
+                          scratch_printf("%s%d", meets, count + 1)) != NULL &&
+                          strstr(node_text(primary, "CLUSTER NODES"), "handshake") == NULL);
     wait_until(20000, strstr(node_text(primary, "BGSAVE"), "saving started") != NULL);
     const char *log = file_read(node_path(primary, "log"), NULL),
                *started = "saving started by pid ";
