@@ -12,7 +12,6 @@
 #include "console/client/client.h"
 #include "console/client/shell_words.h"
 #include "console/model/poll.h"
-#include "console/model/recovery.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/local_copy.h"
 #include <stdio.h>
@@ -267,20 +266,13 @@ static struct model *up_model(struct up *up, const struct topology *members)
     return NULL;
 }
 
+/* Even slotd can't replace the primary if it can't log in there, or doesn't recognize an old file. */
 static bool up_may_have_keys(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
     return finding_has_figures(node)
                ? node->figures.keys > 0
                : node->contact != MODEL_PORT_CLOSED && node->contact != MODEL_NOT_ASKED;
-}
-
-/* slotd replaces a primary that restarts empty, but doesn't recognize every outdated RDB file. */
-static bool up_would_copy_empty_primary(const struct model *model, int replica)
-{
-    const struct model_node *node = model->nodes[replica];
-    return up_may_have_keys(model, replica) &&
-           (node->no_failover || !recovery_notices_empty_primary(node));
 }
 
 /* A seed that doesn't answer has no ID, and may be in the model beside the member. */
@@ -297,10 +289,8 @@ bool up_check_restart(const struct model *model, const struct address *address, 
     uint16_t port, struct error *error)
 {
     int node = up_find_member(model, address);
-    if (node == MODEL_NOBODY)
-        return true;
-    int replica = model_find_replica(model, node,
-        local_starts_empty(dir, port) ? up_would_copy_empty_primary : up_may_have_keys);
+    int replica =
+        node != MODEL_NOBODY ? model_find_replica(model, node, up_may_have_keys) : MODEL_NOBODY;
     if (replica == MODEL_NOBODY)
         return true;
     enum model_saving saving = model->nodes[node]->last_seen.saving;
@@ -530,11 +520,11 @@ const struct cli_command up_command = {
         "A Redis or Valkey replica copies its primary, even one with fewer keys. So slotctl "
         "first copies the files of these servers to DIR/before-up-*, unless slotctl down has "
         "stopped a healthy cluster, and no file has changed since. It never deletes such a copy. "
-        "It doesn't start a primary without a data file if a Redis or Valkey replica has keys. If "
-        "a replica of any kind is running with keys, the primary needs an append-only file; only "
-        "an empty primary that a slotd replica will replace is started without one. "
-        "After a restart, it reports the losses that slotctl check would report; smaller ones can "
-        "go unnoticed.\n"
+        "It doesn't start a primary without a data file if such a replica has keys. If a replica "
+        "of "
+        "any kind is already running with keys, the primary needs an append-only file. After a "
+        "restart, it reports the losses that slotctl check would report; smaller ones can go "
+        "unnoticed.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },
