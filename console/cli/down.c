@@ -113,12 +113,25 @@ static int down_check_files(struct cli *cli, const char *dir, const uint16_t *po
                      "no node was stopped: %s. To stop them anyway, add --accept-loss", error.text);
 }
 
+/* Sets `order` to the indexes of the ports, with the replicas first. A replica that outlived its
+ * primary could be elected, although it lacks the last writes. */
+static void down_choose_order(const char *dir, const uint16_t *ports, size_t count, size_t *order)
+{
+    size_t primaries[LOCAL_NODES_MAX], primary_count = 0, replica_count = 0;
+    for (size_t i = 0; i < count; i++)
+        if (local_find_primary(dir, ports[i]) != 0)
+            order[replica_count++] = i;
+        else
+            primaries[primary_count++] = i;
+    memcpy(order + replica_count, primaries, primary_count * sizeof *order);
+}
+
 static int down_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     const char *dir = arguments->values[DOWN_DIR];
     uint16_t ports[LOCAL_NODES_MAX];
     enum local_check checks[LOCAL_NODES_MAX] = { LOCAL_ACCEPTS_LOSS };
-    size_t count;
+    size_t count, order[LOCAL_NODES_MAX];
     unsigned stopped = 0;
     bool is_in_sync = false;
     struct error error;
@@ -134,7 +147,9 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
         code = down_check_files(cli, dir, ports, count, checks, &is_in_sync);
     if (code != CLI_DONE)
         return code;
-    for (size_t i = 0; i < count; i++) {
+    down_choose_order(dir, ports, count, order);
+    for (size_t turn = 0; turn < count; turn++) {
+        size_t i = order[turn];
         bool was_running;
         if (local_stop(
                 cli->client, dir, ports[i], checks[i], cli_whole_ms(cli), &was_running, &error)) {
@@ -163,7 +178,8 @@ const struct cli_command down_command = {
     .usage = "--dir DIR [--accept-loss]",
     .summary = "stop the nodes that up started",
     .description =
-        "Each node saves its data and exits. \"slotctl up\" with the same directory starts them "
+        "Each node saves its data and exits, the replicas first. \"slotctl up\" with the same "
+        "directory starts them "
         "again. No node is stopped if that could lose keys, or if a running node can't be checked. "
         "With --accept-loss, a node that doesn't answer, or refuses the login, gets SIGTERM, and "
         "saves only what its configuration requires.",

@@ -364,6 +364,17 @@ Test(console_up, down_refuses_if_a_redis_replica_has_the_last_copy, LONG_TEST)
     cr_expect_eq(slotctl("down --dir nodes --yes --accept-loss"), 0, "%s", slotctl_output);
 }
 
+/* Otherwise a lagging replica could be elected while the other primaries are still saving. */
+Test(console_up, down_stops_the_replicas_first, LONG_TEST)
+{
+    int port = start_with_keys();
+    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    const char *last_replica = strstr(slotctl_output, scratch_printf("%d stopped", port + 5));
+    cr_expect(
+        last_replica != NULL && strstr(last_replica, scratch_printf("%d stopped", port)) != NULL,
+        "%s", slotctl_output);
+}
+
 Test(console_up, down_waits_for_the_first_append_only_file_of_redis, LONG_TEST)
 {
     setenv("SERVER", "redis-server", 1);
