@@ -153,6 +153,13 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
         bool was_running;
         if (local_stop(
                 cli->client, dir, ports[i], checks[i], cli_whole_ms(cli), &was_running, &error)) {
+            if (!was_running && checks[i] == LOCAL_CHECKED)
+                return cli_fail(cli, CLI_PROBLEM,
+                    "node %u has exited since it was checked, and may not have saved its data. "
+                    "Copy "
+                    "the files of its replicas before you start it again. Other nodes may still be "
+                    "running",
+                    ports[i]);
             cli_print(cli, "%u %s\n", ports[i], was_running ? "stopped" : "wasn't running");
             stopped += was_running;
         } else if (checks[i] == LOCAL_ACCEPTS_LOSS) {
