@@ -349,8 +349,7 @@ static int up_copy_files(struct up *up)
     size_t count = 0;
     bool starts_primary = false;
     struct error error;
-    if (bytes_start_with(bytes_of(basename(up->server)), BYTES("slotd")) ||
-        local_copy_is_needless(up->dir))
+    if (bytes_start_with(bytes_of(basename(up->server)), BYTES("slotd")))
         return CLI_DONE;
     for (int64_t i = 0; i < up->count; i++) {
         uint16_t port = up->ports[i];
@@ -392,18 +391,24 @@ static bool up_start_replicas(struct up *up)
     return !has_started || up_model(up, NULL) != NULL;
 }
 
+/* The primaries start first. A running replica could be elected while slow nodes delay its primary's
+ * start, and would then lack the first writes to that primary. */
 static bool up_start_nodes(struct up *up)
 {
     struct cli *cli = up->cli;
     struct error refusal = { "" };
-    bool has_copy = up->copy[0] != '\0';
+    bool has_copy = up->copy[0] != '\0', is_replica[LOCAL_NODES_MAX];
     if (has_copy && !up_start_replicas(up))
         return false;
     for (int64_t i = 0; i < up->count; i++) {
-        uint16_t port = up->ports[i];
+        is_replica[i] = local_find_primary(up->dir, up->ports[i]) != 0;
         if (up->running[i])
-            cli_print(cli, "%u is already running\n", port);
-        if (up->running[i] || up->started[i])
+            cli_print(cli, "%u is already running\n", up->ports[i]);
+    }
+    for (int64_t turn = 0; turn < 2 * up->count; turn++) {
+        int64_t i = turn % up->count;
+        uint16_t port = up->ports[i];
+        if (up->running[i] || up->started[i] || is_replica[i] != (turn >= up->count))
             continue;
         bool is_refused = has_copy && cli->model != NULL && local_starts_empty(up->dir, port) &&
                           !up_check_restart(cli->model, &up->nodes[i], up->dir, port, &refusal);
@@ -447,7 +452,8 @@ static int up_start(struct up *up)
         return CLI_DONE;
     }
     int64_t begun = client_wall_clock();
-    if (up_copy_files(up) != CLI_DONE || !up_start_nodes(up))
+    bool may_lose = up->stopped > 0 && !local_copy_is_needless(up->dir);
+    if ((may_lose && up_copy_files(up) != CLI_DONE) || !up_start_nodes(up))
         return CLI_PROBLEM;
     struct model *model = up_model(up, NULL);
     if (model == NULL)
@@ -455,7 +461,7 @@ static int up_start(struct up *up)
     if (!up_is_cluster(up, model))
         return up_create_cluster(up);
     code = up_wait_for_cluster(up);
-    return code == CLI_DONE && up->stopped > 0 ? up_check_losses(up, begun) : code;
+    return code == CLI_DONE && may_lose ? up_check_losses(up, begun) : code;
 }
 
 /* After a failure: adds to the error how to stop the nodes that were started. */
@@ -521,10 +527,9 @@ const struct cli_command up_command = {
         "first copies the files of these servers to DIR/before-up-*, unless slotctl down has "
         "stopped a healthy cluster, and no file has changed since. It never deletes such a copy. "
         "It doesn't start a primary without a data file if such a replica has keys. If a replica "
-        "of "
-        "any kind is already running with keys, the primary needs an append-only file. After a "
-        "restart, it reports the losses that slotctl check would report; smaller ones can go "
-        "unnoticed.\n"
+        "of any kind is already running with keys, the primary needs an append-only file. Unless "
+        "the files are as down has left them, it reports the losses that slotctl check would "
+        "report; smaller ones can go unnoticed.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

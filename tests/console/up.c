@@ -375,6 +375,19 @@ Test(console_up, down_stops_the_replicas_first, LONG_TEST)
         "%s", slotctl_output);
 }
 
+Test(console_up, up_starts_the_primaries_first, LONG_TEST)
+{
+    int port = start_with_keys();
+    cr_assert_eq(slotctl("-p %d --yes failover %d", port, port + 3), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("-p %d wait synced", port), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("up --dir nodes"), 0, "%s", slotctl_output);
+    const char *primary = strstr(slotctl_output, scratch_printf("%d started", port + 3));
+    cr_expect(primary != NULL && strstr(primary, scratch_printf("%d started", port)) != NULL, "%s",
+        slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+}
+
 Test(console_up, down_waits_for_the_first_append_only_file_of_redis, LONG_TEST)
 {
     setenv("SERVER", "redis-server", 1);
