@@ -460,7 +460,7 @@ static bool election_has_fuller_sibling(
 }
 
 /* The reason to wait for a node with newer data; or NULL. Only a replica that is empty, or has
- * nothing but its own files, waits. Another one that has been connected lacks the last writes at most, which doesn't justify
+ * nothing but its own files, waits. Any other lacks the last writes at most, which doesn't justify
  * an outage. */
 static const char *election_await_newer_node(
     struct cluster *cluster, const struct cluster_replication *replication)

@@ -37,8 +37,8 @@ bool replication_follow(
     const struct node_id *node, const char *host, int port, enum primary_data data);
 bool replication_lead(void);
 /* For the cluster: the primary is reachable, may have restarted, and has this offset. A connection
- * to it that is waiting for a TCP retransmission, or has outlived that process, is replaced, and a pause between two attempts
- * ends. */
+ * to it that is waiting for a TCP retransmission, or has outlived that process, is replaced, and
+ * a pause between two attempts ends. is_restarted_peer: see struct cluster_view_link. */
 void replication_check_connection(uint64_t primary_offset, bool is_restarted_peer);
 /* The data of this replica is incomplete: it can't take over or save until it has had a full
  * resynchronization. Its stream must be paused. Not within a turn. */
