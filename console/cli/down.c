@@ -113,19 +113,6 @@ static int down_check_files(struct cli *cli, const char *dir, const uint16_t *po
                      "no node was stopped: %s. To stop them anyway, add --accept-loss", error.text);
 }
 
-/* Sets `order` to the indexes of the ports, with the replicas first. A replica that outlived its
- * primary could be elected, although it lacks the last writes. */
-static void down_choose_order(const char *dir, const uint16_t *ports, size_t count, size_t *order)
-{
-    size_t primaries[LOCAL_NODES_MAX], primary_count = 0, replica_count = 0;
-    for (size_t i = 0; i < count; i++)
-        if (local_find_primary(dir, ports[i]) != 0)
-            order[replica_count++] = i;
-        else
-            primaries[primary_count++] = i;
-    memcpy(order + replica_count, primaries, primary_count * sizeof *order);
-}
-
 static int down_run(struct cli *cli, const struct cli_arguments *arguments)
 {
     const char *dir = arguments->values[DOWN_DIR];
@@ -147,7 +134,8 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
         code = down_check_files(cli, dir, ports, count, checks, &is_in_sync);
     if (code != CLI_DONE)
         return code;
-    down_choose_order(dir, ports, count, order);
+    /* A replica that outlived its primary could be elected, although it lacks the last writes. */
+    local_order_by_role(dir, ports, count, NODE_REPLICA, order);
     for (size_t turn = 0; turn < count; turn++) {
         size_t i = order[turn];
         bool was_running;

@@ -397,18 +397,18 @@ static bool up_start_nodes(struct up *up)
 {
     struct cli *cli = up->cli;
     struct error refusal = { "" };
-    bool has_copy = up->copy[0] != '\0', is_replica[LOCAL_NODES_MAX];
+    bool has_copy = up->copy[0] != '\0';
+    size_t order[LOCAL_NODES_MAX];
     if (has_copy && !up_start_replicas(up))
         return false;
-    for (int64_t i = 0; i < up->count; i++) {
-        is_replica[i] = local_find_primary(up->dir, up->ports[i]) != 0;
+    for (int64_t i = 0; i < up->count; i++)
         if (up->running[i])
             cli_print(cli, "%u is already running\n", up->ports[i]);
-    }
-    for (int64_t turn = 0; turn < 2 * up->count; turn++) {
-        int64_t i = turn % up->count;
+    local_order_by_role(up->dir, up->ports, (size_t)up->count, NODE_PRIMARY, order);
+    for (int64_t turn = 0; turn < up->count; turn++) {
+        int64_t i = (int64_t)order[turn];
         uint16_t port = up->ports[i];
-        if (up->running[i] || up->started[i] || is_replica[i] != (turn >= up->count))
+        if (up->running[i] || up->started[i])
             continue;
         bool is_refused = has_copy && cli->model != NULL && local_starts_empty(up->dir, port) &&
                           !up_check_restart(cli->model, &up->nodes[i], up->dir, port, &refusal);

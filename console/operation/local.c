@@ -227,6 +227,18 @@ uint16_t local_find_primary(const char *dir, uint16_t port)
     return found;
 }
 
+void local_order_by_role(
+    const char *dir, const uint16_t *ports, size_t count, enum node_flag first, size_t *order)
+{
+    size_t others[LOCAL_NODES_MAX], other_count = 0, first_count = 0;
+    for (size_t i = 0; i < count; i++)
+        if ((local_find_primary(dir, ports[i]) != 0 ? NODE_REPLICA : NODE_PRIMARY) == first)
+            order[first_count++] = i;
+        else
+            others[other_count++] = i;
+    memcpy(order + first_count, others, other_count * sizeof *order);
+}
+
 bool local_starts_empty(const char *dir, uint16_t port)
 {
     char value[VALUE_MAX] = "", name[VALUE_MAX] = "dump.rdb", path[LOCAL_PATH_MAX];

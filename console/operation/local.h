@@ -42,6 +42,10 @@ bool local_exists(const char *dir, uint16_t port);
 bool local_read_topology(const char *dir, uint16_t port, struct topology *topology);
 /* The port of its primary according to its nodes.conf; 0: it is no replica. */
 uint16_t local_find_primary(const char *dir, uint16_t port);
+/* Fills `order` with the indexes of at most LOCAL_NODES_MAX ports. Nodes with the role `first`
+ * (NODE_PRIMARY or NODE_REPLICA) come before the others. */
+void local_order_by_role(
+    const char *dir, const uint16_t *ports, size_t count, enum node_flag first, size_t *order);
 /* Finds out whether the node of DIR/PORT runs. False and an error where something else uses its
  * port or its bus port. */
 bool local_probe(
