@@ -143,10 +143,9 @@ static int down_run(struct cli *cli, const struct cli_arguments *arguments)
                 cli->client, dir, ports[i], checks[i], cli_whole_ms(cli), &was_running, &error)) {
             if (!was_running && checks[i] == LOCAL_CHECKED)
                 return cli_fail(cli, CLI_PROBLEM,
-                    "node %u has exited since it was checked, and may not have saved its data. "
-                    "Copy "
-                    "the files of its replicas before you start it again. Other nodes may still be "
-                    "running",
+                    "node %u exited after the safety check, possibly without saving its data. "
+                    "Before you restart it, back up the files of its replicas. Other nodes may "
+                    "still be running",
                     ports[i]);
             cli_print(cli, "%u %s\n", ports[i], was_running ? "stopped" : "wasn't running");
             stopped += was_running;
@@ -173,8 +172,8 @@ const struct cli_command down_command = {
     .usage = "--dir DIR [--accept-loss]",
     .summary = "stop the nodes that up started",
     .description =
-        "Each node saves its data and exits, the replicas first. \"slotctl up\" with the same "
-        "directory starts them "
+        "Each node saves its data and exits. Replicas are stopped before primaries. "
+        "\"slotctl up\" with the same directory starts them "
         "again. No node is stopped if that could lose keys, or if a running node can't be checked. "
         "With --accept-loss, a node that doesn't answer, or refuses the login, gets SIGTERM, and "
         "saves only what its configuration requires.",

@@ -58,8 +58,8 @@ static int up_choose_range(struct up *up, size_t existing, int64_t first)
     for (size_t i = 0; i < existing; i++)
         if (up->ports[i] < first || up->ports[i] > last)
             return cli_fail(up->cli, CLI_USAGE,
-                "%.200s has a node with port %u, which is outside %lld-%lld: omit --port and "
-                "--nodes to start its nodes, or choose another --dir",
+                "%.200s contains node %u, which is outside the port range %lld-%lld: omit --port "
+                "and --nodes to start the existing nodes, or choose another --dir",
                 up->dir, up->ports[i], (long long)first, last);
     for (int64_t i = 0; i < up->count; i++)
         up->ports[i] = (uint16_t)(first + i);
@@ -266,7 +266,8 @@ static struct model *up_model(struct up *up, const struct topology *members)
     return NULL;
 }
 
-/* Even slotd can't replace the primary if it can't log in there, or doesn't recognize an old file. */
+/* slotd replicas count, too: one that can't authenticate, or misjudges an old RDB file, won't take
+ * over. */
 static bool up_may_have_keys(const struct model *model, int replica)
 {
     const struct model_node *node = model->nodes[replica];
@@ -521,15 +522,16 @@ const struct cli_command up_command = {
     .description =
         "Intended for tests and for trying things out. Each node keeps its configuration, log and "
         "data in DIR/PORT. Running nodes are left alone, and stopped nodes are restarted with "
-        "their data. --port and --nodes must include all nodes that DIR has. The command returns "
-        "when the replicas are in sync.\n"
+        "their data. The range given by --port and --nodes must cover every node in DIR. The "
+        "command returns when the replicas are in sync.\n"
         "A Redis or Valkey replica copies its primary, even one with fewer keys. So slotctl "
         "first copies the files of these servers to DIR/before-up-*, unless slotctl down has "
         "stopped a healthy cluster, and no file has changed since. It never deletes such a copy. "
-        "It doesn't start a primary without a data file if such a replica has keys. If a replica "
-        "of any kind is already running with keys, the primary needs an append-only file. Unless "
-        "the files are as down has left them, it reports the losses that slotctl check would "
-        "report; smaller ones can go unnoticed.\n"
+        "slotctl refuses to start a primary that has no data file if a Redis or Valkey replica "
+        "still has its keys. If any replica is already running and has keys, the primary is "
+        "started only if it has an append-only file. Unless the nodes were stopped cleanly with "
+        "slotctl down, the command then checks for lost keys, as slotctl check does. Small "
+        "losses can go unnoticed.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

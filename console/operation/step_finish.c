@@ -52,7 +52,8 @@ static void step_finish_save_loss(struct operation *operation, int restarted, in
     if (step_finish_find_restart(operation, restarted) != NULL && !model_node_is_slotd(node) &&
         node->figures.aof == MODEL_AOF_OFF)
         last_seen_save_warning(operation->options.model, &operation->plan.nodes[successor].id,
-            "writes may be lost: %s was restarted during a failover, and has no append-only file",
+            "writes may be lost: %s, which has no append-only file, was restarted during a "
+            "failover",
             step_node_name(operation, restarted));
 }
 

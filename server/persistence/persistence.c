@@ -259,7 +259,7 @@ static void persistence_log_recovery(void)
         "The data could not be loaded. If a file is damaged and another node has the data, first "
         "promote that node, unless it is already the primary. Then move this node's RDB and "
         "append-only files aside, and let it synchronize as a replica. If no other node has the "
-        "data, back up the files, and then either repair them if the next message shows a way, or "
+        "data, back up the files, and then either repair them (see the error below), or "
         "restore all data files from one backup. Damaged RDB data can't be repaired. Never combine "
         "append-only files from different nodes or backups. File names are relative to %s",
         getcwd(dir, sizeof dir) ? dir : "the working directory");

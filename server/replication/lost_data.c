@@ -57,9 +57,9 @@ enum {
     CLEARLY_LESS = 90,           /* percent of the local keys */
     YOUNG_S = 1,                 /* uptime in whole seconds that counts as "just now" */
     RECENT_MS = 30 * 1000,       /* from the last contact with a primary to its restart */
-    WATCHED_MS = 4000, /* the same, if only a retry and a rounded uptime lie between them */
-    AOF_KEY_MIN = 13,  /* bytes that creating a key adds to an append-only file, as with MSET */
-    EMPTY_AOF = 256,   /* bytes of an append-only file without commands, at most */
+    WATCHED_MS = 4000,           /* allows for one reconnection delay and a rounded uptime */
+    AOF_KEY_MIN = 13, /* bytes that creating a key adds to an append-only file, as with MSET */
+    EMPTY_AOF = 256,  /* bytes of an append-only file without commands, at most */
 };
 
 /* The last primary that answered INFO has no JSON. Written by the thread of primary_link.c. */

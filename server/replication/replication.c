@@ -213,7 +213,7 @@ void replication_check_connection(uint64_t primary_offset, bool is_restarted_pee
                               "bus but does not answer on the replication connection");
     else if (is_restarted_peer && replication_break_orphaned(primary_offset))
         log_write(LOG_NOTICE,
-            "Reconnecting to the primary, because it has restarted with a lower offset");
+            "Reconnecting to the primary: it has restarted with a lower replication offset");
     full_sync_note_reconnection();
     primary_link_retry();
 }
