@@ -27,6 +27,20 @@ int64_t lost_keys_count_rolled_back(
     return bytes > 0 ? bytes : recovery_count_beyond_aof(node, seen->replid, seen->offset);
 }
 
+/* The end of a report of lost writes, after the name of the primary. */
+static const char *lost_keys_describe_rollback(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    if (recovery_count_beyond_aof(node, seen->replid, seen->offset) > 0)
+        return seen == &node->last_seen || seen->is_replica
+                   ? "was restarted with an older append-only file"
+                   : "took over without them, or was restarted with an older append-only file";
+    return node->figures.backlog_start > 0 &&
+                   node->figures.backlog_start < node->figures.second_offset
+               ? "has older data after a failover or a restart"
+               : "was restarted with an older RDB file";
+}
+
 bool lost_keys_find_rollback(const struct model *model, int primary,
     const struct model_last_seen *seen, int64_t wall, struct model_event *loss)
 {
@@ -43,13 +57,7 @@ bool lost_keys_find_rollback(const struct model *model, int primary,
     *loss = lost_keys_event(&node->id, wall, certain);
     text_print(loss->text, sizeof loss->text, "shard %s %s lost at least %s of writes: %s %s",
         model->shards[node->shard].letter, certain ? "has" : "may have", format_bytes(&size, bytes),
-        finding_node_name(model, primary).text,
-        recovery_count_beyond_aof(node, seen->replid, seen->offset) > 0
-            ? "was restarted with an older append-only file"
-        : node->figures.backlog_start > 0 &&
-                node->figures.backlog_start < node->figures.second_offset
-            ? "has older data after a failover or a restart"
-            : "was restarted with an older RDB file");
+        finding_node_name(model, primary).text, lost_keys_describe_rollback(seen, node));
     return true;
 }
 

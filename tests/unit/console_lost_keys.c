@@ -861,3 +861,17 @@ Test(console_lost_keys, expiring_keys_are_counted_at_the_time_of_an_empty_restar
         cr_expect_eq(compare(&loss), hours == 15 ? LOST_KEYS_LOST : LOST_KEYS_NONE);
     }
 }
+
+/* The successor's file may have been complete, and only have lacked what it had never received. */
+Test(console_lost_keys, a_restart_after_a_failover_is_not_the_only_possible_cause)
+{
+    struct model_event loss;
+    struct model_node *heir =
+        come_back("run_id:b\r\nloaded_replid:old\r\nloaded_offset:31\r\ndb0:keys=5461,expires=0");
+    cr_expect(compare(&loss) == LOST_KEYS_LOST && strstr(loss.text, "took over") == NULL, "%s",
+        loss.text);
+    model->nodes[fake_cluster_find(model, 7005)]->last_seen = heir->last_seen;
+    heir->last_seen.slots = 0;
+    cr_expect(compare(&loss) == LOST_KEYS_LOST && strstr(loss.text, "took over without") != NULL,
+        "%s", loss.text);
+}
