@@ -67,7 +67,8 @@ enum capacity_room capacity_check_arrival(const struct model_node *node, const c
     char estimate[60] = "";
     if (evicted > 0)
         text_print(estimate, sizeof estimate, " (roughly %s)", format_keys(&keys, evicted));
-    error_set(why, "%s will receive %s %s, but has only %s left below its maxmemory: it %s %s%s",
+    error_set(why,
+        "%s will need %s %s for the keys, but has only %s left below its maxmemory: it %s %s%s",
         name, arrival.is_upper_bound ? "up to" : "about", format_bytes(&size, arrival.bytes),
         format_bytes(&rest, left > 0 ? left : 0), arrival.is_upper_bound ? "may" : "will",
         room == CAPACITY_EVICTS ? "evict keys, which are lost" : "reject keys", estimate);

@@ -292,7 +292,7 @@ Test(console_confirmation, a_warning_about_one_target_does_not_cover_another, CA
 
     terminal = ask(cluster, drain);
     node_expect(source, "10000001", "SETRANGE {06S} 10000000 x"); /* slot 0 */
-    confirm(terminal, scratch_printf("%d will receive", node_port(other)));
+    confirm(terminal, scratch_printf("%d will need", node_port(other)));
     cr_expect_eq(node_info_number(other, "evicted_keys"), 0);
 }
 
@@ -309,7 +309,7 @@ Test(
     node_expect(source, "10000001", "SETRANGE {06S} 10000000 x");
     confirm(terminal, "this was not run");
     cr_expect(slotctl("-p %d --yes %s", node_port(source), move) == 1 &&
-                  slotctl_printed("will receive up to"),
+                  slotctl_printed("will need up to"),
         "%s", slotctl_output);
     cr_expect_eq(node_info_number(target, "evicted_keys"), 0);
 }
