@@ -623,7 +623,11 @@ bool local_stop(struct client *client, const char *dir, uint16_t port, enum loca
     int64_t start = client_now();
     redisReply *reply = is_ours ? local_shut_down(client, port, limit_ms) : NULL;
     if (reply_is_error(reply)) {
-        error_set(error, "node %u refuses to shut down: %.200s", port, reply->str);
+        error_set(error, "node %u refuses to shut down: %.200s", port,
+            local_is_rewriting(client, port)
+                ? "it is still writing its append-only file. Run the command again, or with a "
+                  "higher --timeout"
+                : reply->str);
         freeReplyObject(reply);
         return false;
     }
