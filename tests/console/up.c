@@ -3,9 +3,11 @@
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
 #include "tests/support/wait.h"
+#include <signal.h>
 #include <stdio.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 
 TestSuite(console_up, .init = nodes_begin, .fini = nodes_end, .timeout = 180);
 
@@ -373,6 +375,26 @@ Test(console_up, down_stops_the_replicas_first, LONG_TEST)
     cr_expect(
         last_replica != NULL && strstr(last_replica, scratch_printf("%d stopped", port)) != NULL,
         "%s", slotctl_output);
+}
+
+/* The first primary saves slowly, and the last one is killed meanwhile. */
+Test(console_up, down_fails_if_a_node_dies_before_its_turn, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    int port = start_with_keys(), status;
+    const char *output = scratch_path("down.out");
+    client_expect(client_open(port), "OK", "CONFIG SET rdb-key-save-delay 20000");
+    pid_t down =
+        slotctl_start(output, scratch_printf("down --dir %s --yes", scratch_path("nodes")));
+    wait_until(60000, shell_run(20000, NULL, "ls nodes/%d/temp-*.rdb", port) == 0);
+    kill(down, SIGSTOP);
+    shell_run(20000, NULL, "kill -9 $(cat nodes/%d/node.pid)", port + 2);
+    wait_until(20000, slotctl("-p %d exec PING", port + 2) != 0);
+    kill(down, SIGCONT);
+    waitpid(down, &status, 0);
+    const char *report = file_read(output, NULL);
+    cr_expect(WEXITSTATUS(status) == 1 && strstr(report, "exited after the safety check") != NULL,
+        "%s", report);
 }
 
 Test(console_up, up_starts_the_primaries_first, LONG_TEST)
