@@ -412,12 +412,11 @@ static bool bus_thread_take_effects(void)
 /* Whether the hooks have taken on the role that the newest view shows. */
 static bool bus_thread_has_role(void)
 {
-    const struct cluster_view *view = bus_thread.view;
-    uint16_t primary = view->nodes[view->myself].primary;
+    const struct cluster_view_node *primary = cluster_view_my_primary(bus_thread.view);
     if (cluster_is_primary(bus_thread.cluster))
         return !bus_thread.follows && !bus_thread.must_empty;
-    return bus_thread.follows && !bus_thread.must_follow && primary != CLUSTER_NO_NODE &&
-           node_id_equal(&bus_thread.primary_id, &view->nodes[primary].id);
+    return bus_thread.follows && !bus_thread.must_follow && primary != NULL &&
+           node_id_equal(&bus_thread.primary_id, &primary->id);
 }
 
 static void bus_thread_carry_out_effects(void)

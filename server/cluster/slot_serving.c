@@ -62,8 +62,8 @@ static bool slot_serving_has_left(
 
 static struct node_id slot_serving_primary_of(const struct cluster_view *view)
 {
-    uint16_t primary = view->nodes[view->myself].primary;
-    return primary == CLUSTER_NO_NODE ? (struct node_id){ "" } : view->nodes[primary].id;
+    const struct cluster_view_node *primary = cluster_view_my_primary(view);
+    return primary != NULL ? primary->id : (struct node_id){ "" };
 }
 
 bool slot_serving_is_same(const struct cluster_view *one, const struct cluster_view *other)

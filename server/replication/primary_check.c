@@ -110,8 +110,8 @@ static bool primary_check_is_replaceable(const struct primary_link *link)
 {
     const struct store *store = link->stream.applier.executor->store;
     const struct cluster_view *view = current_view_hold();
-    uint16_t primary = view->nodes[view->myself].primary;
-    bool has_slots = primary == CLUSTER_NO_NODE || view->nodes[primary].slot_count > 0;
+    const struct cluster_view_node *primary = cluster_view_my_primary(view);
+    bool has_slots = !primary || primary->slot_count > 0;
     bool imports = view->importing_from[0] != CLUSTER_NO_NODE ||
                    cluster_view_next_change(view->importing_from, 0) < SLOT_COUNT;
     current_view_release(view);
@@ -158,9 +158,8 @@ static bool primary_check_hold_back(
 static bool primary_check_is_primary_used(void)
 {
     const struct cluster_view *view = current_view_hold();
-    uint16_t primary = view->nodes[view->myself].primary;
-    bool is_used =
-        primary != CLUSTER_NO_NODE && view->nodes[primary].offset > LOST_DATA_CONTROL_BYTES;
+    const struct cluster_view_node *primary = cluster_view_my_primary(view);
+    bool is_used = primary && primary->offset > LOST_DATA_CONTROL_BYTES;
     current_view_release(view);
     return is_used;
 }
