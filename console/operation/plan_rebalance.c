@@ -141,8 +141,10 @@ static bool plan_rebalance_choose_nodes(const struct model *model,
     double weights = 0;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
+        /* Others still list a node for a moment after it has been reset for its removal. */
+        bool has_left = node->view.line_count == 1 && node->slot_count == 0;
         nodes[i].takes_part =
-            !node->replica && node_id_is_set(&node->id) && !model_node_is_lost(node);
+            !node->replica && node_id_is_set(&node->id) && !model_node_is_lost(node) && !has_left;
         nodes[i].weight = plan_rebalance_weight(model, request, (int)i);
         weights += nodes[i].takes_part ? nodes[i].weight : 0;
     }

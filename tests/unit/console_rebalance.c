@@ -71,6 +71,15 @@ Test(console_rebalance, even_cluster_stays_as_it_is)
     expect_plan_summary(&plan, "nothing to do: the slots are already balanced");
 }
 
+Test(console_rebalance, a_node_that_was_reset_gets_no_slots)
+{
+    new_cluster("0-5460", "10923-16383");
+    fake_cluster_add_empty(model, 5, "127.0.0.1", 7006);
+    fake_cluster_update(model);
+    cr_assert(rebalance(NULL, NULL, NULL), "%s", error.text);
+    cr_expect_eq(plan.step_count, 0);
+}
+
 Test(console_rebalance, a_slot_that_its_owner_has_lost_is_reported)
 {
     new_cluster("0-5460", "10923-16383");
