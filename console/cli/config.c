@@ -11,8 +11,10 @@
 #include "console/client/reply.h"
 #include "console/client/secret_words.h"
 #include "console/model/config_loss.h"
+#include "console/model/poll.h"
 #include "console/model/settings.h"
 #include "console/operation/config_change.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/move_recount.h"
 #include "console/operation/operation_about.h"
 #include "console/operation/operation_file.h"
@@ -378,6 +380,15 @@ static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
     return CLI_NOT_CONFIRMED;
 }
 
+/* The advice after a crash relies on what each node was last seen to save. */
+static void config_remember_persistence(struct cli *cli)
+{
+    struct error error;
+    model_poll_ask_settings(cli->model);
+    if (model_poll_refresh(cli->model, &error))
+        last_seen_update(cli->model, false);
+}
+
 static int config_change_run(struct cli *cli, const struct cli_nodes *nodes,
     const struct cli_arguments *arguments, struct config_request *request)
 {
@@ -392,6 +403,9 @@ static int config_change_run(struct cli *cli, const struct cli_nodes *nodes,
                              : cli_plan_run_whole(cli, config_about(request, accepts_loss),
                                    config_change_all, &job);
     free(targets);
+    if (!cli->options.dry_run &&
+        (strcmp(request->directive, "appendonly") == 0 || strcmp(request->directive, "save") == 0))
+        config_remember_persistence(cli);
     if (code == CLI_DONE && !request->undo && !request->rewrite &&
         config_change_note(request->directive) != NULL)
         cli_announce(cli,
