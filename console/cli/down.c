@@ -99,6 +99,12 @@ static int down_check_files(struct cli *cli, const char *dir, const uint16_t *po
     bool permitted = last_seen_check_readable(model, &error);
     for (size_t i = 0; i < count && permitted; i++) {
         int node = model_find_address(model, &nodes[i]);
+        bool runs;
+        if (node != MODEL_NOBODY && model->nodes[node]->contact == MODEL_ANSWERED &&
+            !local_probe(cli->client, dir, ports[i], &runs, NULL)) {
+            checks[i] = LOCAL_DID_NOT_ANSWER; /* a node of another directory has the port */
+            continue;
+        }
         checks[i] = node == MODEL_NOBODY || model_node_responds(model->nodes[node])
                         ? LOCAL_CHECKED
                         : LOCAL_DID_NOT_ANSWER;

@@ -11,6 +11,8 @@
 #include "console/cli/wait.h"
 #include "console/client/client.h"
 #include "console/client/shell_words.h"
+#include "console/model/format.h"
+#include "console/model/lost_keys.h"
 #include "console/model/poll.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/local_copy.h"
@@ -36,7 +38,12 @@ struct up {
     bool running[LOCAL_NODES_MAX];  /* before anything was started */
     unsigned stopped;               /* how many were not */
     bool started[LOCAL_NODES_MAX];
+    bool adds_nodes;                  /* some had no directory yet */
+    bool is_outside[LOCAL_NODES_MAX]; /* it isn't a member of the cluster */
+    /* What each running replica had while its primary was down; otherwise all zeroes. */
+    struct model_last_seen before[LOCAL_NODES_MAX];
     char copy[LOCAL_PATH_MAX]; /* of the nodes' previous files; empty: none was needed */
+    bool has_saved;            /* a replica has written its RDB file for that copy */
 };
 
 static bool up_read_number(
@@ -88,6 +95,7 @@ static int up_read_options(struct up *up, const struct cli_arguments *arguments)
         !up_read_number(cli, "--replicas", values[UP_REPLICAS], 0, 100, &up->replicas) ||
         (!is_as_in_folder && up_choose_range(up, existing, first) != CLI_DONE))
         return CLI_USAGE;
+    up->adds_nodes = up->count > (int64_t)existing;
     long long least = 3 * (up->replicas + 1);
     if (up->count < least) {
         return cli_fail(cli, CLI_USAGE,
@@ -184,7 +192,8 @@ static bool up_probe(struct up *up)
             local_client_port(up->dir, port, client_options(up->cli->client)->tls.on);
         up->nodes[i] =
             (struct address){ .ip = "127.0.0.1", .port = client_port != 0 ? client_port : port };
-        if (!local_probe(up->cli->client, up->dir, port, &up->running[i], &error)) {
+        if (!local_probe(up->cli->client, up->dir, port, &up->running[i], &error) ||
+            (!up->running[i] && !local_check_dir(up->dir, port, &error))) {
             cli_fail(up->cli, CLI_PROBLEM, "%s", error.text);
             return false;
         }
@@ -212,29 +221,6 @@ static bool up_is_cluster(const struct up *up, const struct model *model)
            !plan_create_is_partly_made(model, up->nodes, (size_t)up->count, (unsigned)up->replicas);
 }
 
-/* The cluster may have been made with fewer nodes than are asked for now. */
-static int up_wait_for_cluster(struct up *up)
-{
-    struct cli *cli = up->cli;
-    struct buffer alone = {};
-    const struct address *member = &cli->options.seed;
-    for (size_t i = cli->model->node_count; i-- > 0;)
-        if (cli->model->nodes[i]->has_view && !up_is_alone(cli->model->nodes[i]))
-            member = &cli->model->nodes[i]->address;
-    for (size_t i = 0; i < cli->model->node_count; i++)
-        if (up_is_alone(cli->model->nodes[i]))
-            buffer_printf(&alone, " 127.0.0.1:%u", cli->model->nodes[i]->address.port);
-    int code =
-        alone.len == 0
-            ? wait_until_cluster_is(cli, WAIT_SYNCED, cli_whole_ms(cli))
-            : cli_fail(cli, CLI_PROBLEM,
-                  "a cluster already exists, but some of these nodes aren't in it. If one has lost "
-                  "its files, run slotctl check. Otherwise, to add them: %s add%.*s",
-                  client_command(cli->client, member).text, BYTES_SHOWN(buffer_bytes(&alone), 500));
-    buffer_free(&alone);
-    return code;
-}
-
 static int up_create_cluster(struct up *up)
 {
     struct cli *cli = up->cli;
@@ -251,12 +237,16 @@ static struct model *up_model(struct up *up, const struct topology *members)
 {
     struct cli *cli = up->cli;
     struct error error;
-    cli->options.seed = up->nodes[0];
+    int64_t first = 0;
+    while (first < up->count - 1 && up->is_outside[first])
+        first++;
+    cli->options.seed = up->nodes[first];
     model_free(cli->model);
     cli->model = NULL;
     struct model *model = cli_model_unasked(cli);
-    for (int64_t i = 1; i < up->count; i++)
-        model_add_seed(model, &up->nodes[i]);
+    for (int64_t i = first + 1; i < up->count; i++)
+        if (!up->is_outside[i])
+            model_add_seed(model, &up->nodes[i]);
     for (size_t i = 0; members != NULL && i < members->count; i++)
         if (members->nodes[i].address.port != 0 && !(members->nodes[i].flags & NODE_MYSELF))
             model_add_seed(model, &members->nodes[i].address);
@@ -264,6 +254,42 @@ static struct model *up_model(struct up *up, const struct topology *members)
         return model;
     cli_fail(cli, CLI_NO_CONNECTION, "%s", error.text);
     return NULL;
+}
+
+/* Nodes outside the cluster are an error, unless they existed before and no member is missing, as
+ * after slotctl remove. */
+static int up_wait_for_cluster(struct up *up)
+{
+    struct cli *cli = up->cli;
+    struct buffer alone = {};
+    struct address member = cli->options.seed;
+    bool is_error = up->adds_nodes;
+    for (size_t i = cli->model->node_count; i-- > 0;) {
+        const struct model_node *node = cli->model->nodes[i];
+        is_error |= model_node_is_lost(node);
+        if (node->has_view && !up_is_alone(node))
+            member = node->address;
+    }
+    for (int64_t i = 0; i < up->count; i++) {
+        for (size_t n = 0; n < cli->model->node_count; n++)
+            up->is_outside[i] |= up_is_alone(cli->model->nodes[n]) &&
+                                 cli->model->nodes[n]->address.port == up->nodes[i].port;
+        if (up->is_outside[i])
+            buffer_printf(&alone, " 127.0.0.1:%u", up->nodes[i].port);
+    }
+    int code = CLI_DONE;
+    if (alone.len > 0 && is_error) {
+        code = cli_fail(cli, CLI_PROBLEM,
+            "a cluster already exists, but some of these nodes aren't in it. If one has lost its "
+            "files, run slotctl check. Otherwise, to add them: %s add%.*s",
+            client_command(cli->client, &member).text, BYTES_SHOWN(buffer_bytes(&alone), 500));
+    } else if (alone.len > 0) {
+        cli_announce(cli, "some of these nodes aren't in the cluster; to add them: %s add%.*s",
+            client_command(cli->client, &member).text, BYTES_SHOWN(buffer_bytes(&alone), 500));
+        code = up_model(up, NULL) != NULL ? CLI_DONE : CLI_NO_CONNECTION;
+    }
+    buffer_free(&alone);
+    return code == CLI_DONE ? wait_until_cluster_is(cli, WAIT_SYNCED, cli_whole_ms(cli)) : code;
 }
 
 /* slotd replicas count, too: one that can't authenticate, or misjudges an old RDB file, won't take
@@ -304,6 +330,22 @@ bool up_check_restart(const struct model *model, const struct address *address, 
         finding_command(model, model->nodes[replica]).text);
 }
 
+static void up_note_replicas(struct up *up, const struct model *model)
+{
+    for (int64_t i = 0; i < up->count; i++) {
+        int index = up_find_member(model, &up->nodes[i]);
+        const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+        if (node == NULL || !finding_has_figures(node) || !node->replica)
+            continue;
+        int primary = model_find_id(model, &node->primary);
+        if (primary != MODEL_NOBODY && model_node_responds(model->nodes[primary]))
+            continue;
+        up->before[i] = lost_keys_summarize(model, index);
+        up->before[i].wall = model->merged_wall;
+        up->before[i].saving = model_node_saving(node);
+    }
+}
+
 /* If all nodes of the folder are down, replicas elsewhere may still be running. Returns an exit
  * code. */
 static int up_check_restarts(struct up *up)
@@ -324,6 +366,8 @@ static int up_check_restarts(struct up *up)
         if (!up->running[i] &&
             !up_check_restart(model, &up->nodes[i], up->dir, up->ports[i], &error))
             return cli_fail(up->cli, CLI_PROBLEM, "no node was started: %s", error.text);
+    if (model != NULL)
+        up_note_replicas(up, model);
     return CLI_DONE;
 }
 
@@ -342,8 +386,8 @@ static bool up_start_node(struct up *up, int64_t i)
 }
 
 /* Copies the files of the stopped nodes. If one of them is a primary, it also copies those of the
- * running replicas. slotd needs no copy, because it saves its keys before a resynchronization could
- * lose them. Returns an exit code. */
+ * running replicas, which first save their keys if they have no append-only file. slotd needs no
+ * copy, because it saves its keys before a resynchronization could lose them. Returns an exit code. */
 static int up_copy_files(struct up *up)
 {
     uint16_t ports[LOCAL_NODES_MAX];
@@ -358,9 +402,19 @@ static int up_copy_files(struct up *up)
             ports[count++] = port;
         starts_primary |= !up->running[i] && local_find_primary(up->dir, port) == 0;
     }
-    for (int64_t i = 0; i < up->count && starts_primary; i++)
-        if (up->running[i] && local_find_primary(up->dir, up->ports[i]) != 0)
-            ports[count++] = up->ports[i];
+    for (int64_t i = 0; i < up->count && starts_primary; i++) {
+        if (!up->running[i] || local_find_primary(up->dir, up->ports[i]) == 0)
+            continue;
+        ports[count++] = up->ports[i];
+        bool must_save = up->before[i].keys > 0 && up->before[i].saving != MODEL_SAVES_AOF;
+        up->has_saved |= must_save;
+        if (must_save &&
+            !local_save(up->cli->client, up->nodes[i].port, cli_whole_ms(up->cli), &error))
+            return cli_fail(up->cli, CLI_PROBLEM,
+                "no node was started: replica %u may have keys that its primary lacks, and SAVE "
+                "has failed on it (%s)",
+                up->ports[i], error.text);
+    }
     if (count == 0)
         return CLI_DONE;
     if (!local_copy_create(up->dir, ports, count, up->copy, &error))
@@ -421,20 +475,48 @@ static bool up_start_nodes(struct up *up)
     return refusal.text[0] == '\0';
 }
 
+/* These counts are only seconds old, so even a small difference is reported. */
+static void up_compare_replicas(struct up *up)
+{
+    struct model *model = up->cli->model;
+    for (int64_t i = 0; i < up->count; i++) {
+        const struct model_last_seen *before = &up->before[i];
+        int index = before->keys > 0 ? up_find_member(model, &up->nodes[i]) : MODEL_NOBODY;
+        const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+        if (node == NULL || !finding_has_figures(node) || !node->replica)
+            continue;
+        int64_t missing = lost_keys_count_missing(
+            before, node, node->figures.keys, model->merged_wall - before->wall);
+        struct format lost, keys;
+        if (missing > 0)
+            last_seen_save_warning(model, &node->primary,
+                "replica %u has lost %s of %s by copying its restarted primary, unless they had "
+                "expired or been deleted",
+                up->ports[i], format_count(&lost, missing), format_keys(&keys, before->keys));
+    }
+}
+
 /* Fails if keys that slotctl has seen earlier are missing since that time. */
 static int up_check_losses(struct up *up, int64_t since)
 {
     char why[sizeof up->cli->error];
     last_seen_update(up->cli->model, true); /* so that possible losses count, too */
-    if (cli_check_losses(up->cli, since) == CLI_DONE)
-        return CLI_DONE;
+    if (cli_check_losses(up->cli, since) == CLI_DONE) {
+        up_compare_replicas(up);
+        if (cli_check_losses(up->cli, since) == CLI_DONE)
+            return CLI_DONE;
+    }
     memcpy(why, up->cli->error, sizeof why);
     if (up->copy[0] == '\0')
         return cli_fail(up->cli, CLI_PROBLEM, "the cluster is up, but %.400s", why);
     return cli_fail(up->cli, CLI_PROBLEM,
-        "the cluster is up, but %.400s\nThe copy may have these keys: slotctl restore %.300s/PORT "
-        "--missing restores an RDB file, and explains how to convert an append-only file",
-        why, up->copy);
+        "the cluster is up, but %.400s\nThe copy may have these keys: slotctl restore "
+        "%.300s/PORT%s",
+        why, up->copy,
+        up->has_saved ? "/dump.rdb --missing restores those of a replica that was running without "
+                        "an append-only file"
+                      : " --missing restores an RDB file, and explains how to convert an "
+                        "append-only file");
 }
 
 static int up_start(struct up *up)
@@ -530,8 +612,9 @@ const struct cli_command up_command = {
         "slotctl refuses to start a primary that has no data file if a Redis or Valkey replica "
         "still has its keys. If any replica is already running and has keys, the primary is "
         "started only if it has an append-only file. Unless the nodes were stopped cleanly with "
-        "slotctl down, the command then checks for lost keys, as slotctl check does. Small "
-        "losses can go unnoticed.\n"
+        "slotctl down, the command then checks for lost keys, as slotctl check does, and compares "
+        "the number of keys of each replica that was already running. Otherwise, the loss of less "
+        "than half of a shard's keys can go unnoticed, and so can older values.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

@@ -5,6 +5,7 @@
 #include "common/address.h"
 #include "common/number.h"
 #include "common/path.h"
+#include "common/text.h"
 #include "common/topology.h"
 #include "common/words.h"
 #include "console/client/node.h"
@@ -133,28 +134,29 @@ bool local_find_server(const char *dir, const char *name, char *path, struct err
                strerror(errno));
 }
 
-enum { VALUE_MAX = 64 };
+enum { VALUE_MAX = LOCAL_PATH_MAX };
 
 /* Writes the first word of the directive's last value in node.conf, without quotes, to `value`,
  * which has VALUE_MAX bytes and is unchanged if there is none. False: the file can't be read, or
  * includes another one that may override that value. */
 static bool local_read_setting(const char *dir, uint16_t port, const char *directive, char *value)
 {
-    char path[LOCAL_PATH_MAX], line[LOCAL_PATH_MAX];
+    char path[LOCAL_PATH_MAX], line[4 * VALUE_MAX]; /* a byte may be written as \xHH */
     FILE *file = local_path(dir, port, "node.conf", path, NULL) ? fopen(path, "re") : NULL;
     if (file == NULL)
         return false;
     bool is_final = true;
     while (fgets(line, sizeof line, file) != NULL) {
-        char name[32], word[VALUE_MAX];
-        if (sscanf(line, "%31s%*[ \t\"']%63[^ \t\r\n\"']", name, word) != 2)
+        struct words words;
+        if (!words_split(bytes_of(line), &words))
             continue;
-        if (bytes_is(bytes_of(name), directive)) {
-            memcpy(value, word, sizeof word);
+        if (words.count > 1 && bytes_is(words.items[0], directive)) {
+            text_print(value, VALUE_MAX, "%.*s", BYTES_SHOWN(words.items[1], VALUE_MAX));
             is_final = true;
-        } else if (bytes_is(bytes_of(name), "include")) {
+        } else if (words.count > 1 && bytes_is(words.items[0], "include")) {
             is_final = false;
         }
+        words_free(&words);
     }
     bool is_read = is_final && !ferror(file);
     fclose(file);
@@ -191,6 +193,27 @@ bool local_exists(const char *dir, uint16_t port)
 {
     char path[LOCAL_PATH_MAX];
     return local_path(dir, port, "node.conf", path, NULL) && !path_is_missing(path);
+}
+
+bool local_check_dir(const char *dir, uint16_t port, struct error *error)
+{
+    char value[VALUE_MAX] = ".", folder[LOCAL_PATH_MAX];
+    struct stat own, named;
+    local_read_setting(dir, port, "dir", value);
+    if (!local_path(dir, port, "", folder, error))
+        return false;
+    int fd = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return true; /* the node is new */
+    bool is_own = fstat(fd, &own) == 0 && fstatat(fd, value, &named, 0) == 0 &&
+                  own.st_dev == named.st_dev && own.st_ino == named.st_ino;
+    close(fd);
+    return is_own ||
+           error_set(error,
+               "%.150s/node.conf sets dir to %.150s, so the node would use the files there. CONFIG "
+               "REWRITE adds that line. If you have copied or moved the nodes, delete it from each "
+               "node.conf",
+               folder, value);
 }
 
 bool local_read_topology(const char *dir, uint16_t port, struct topology *topology)
@@ -542,6 +565,16 @@ bool local_start(struct client *client, const char *dir, uint16_t port, const ch
 }
 
 /* --- stopping --- */
+
+bool local_save(struct client *client, uint16_t port, int64_t limit_ms, struct error *error)
+{
+    redisReply *reply = local_ask(client, port, &BYTES("SAVE"), 1, limit_ms, error);
+    if (reply == NULL)
+        return false;
+    bool is_saved = !reply_is_error(reply) || error_set(error, "%.200s", reply->str);
+    freeReplyObject(reply);
+    return is_saved;
+}
 
 /* Whether a process has ended. It may still be a zombie: in many containers PID 1 never reaps
  * orphans. */

@@ -38,6 +38,8 @@ bool local_has_aof(const char *dir, uint16_t port);
 bool local_starts_empty(const char *dir, uint16_t port);
 /* Whether DIR/PORT has a node.conf. */
 bool local_exists(const char *dir, uint16_t port);
+/* Fails if the dir in its node.conf is another directory than DIR/PORT. */
+bool local_check_dir(const char *dir, uint16_t port, struct error *error);
 /* Reads the node's nodes.conf. After a success, the caller frees the topology. */
 bool local_read_topology(const char *dir, uint16_t port, struct topology *topology);
 /* The port of its primary according to its nodes.conf; 0: it is no replica. */
@@ -56,6 +58,8 @@ bool local_probe(
  * the error ends with the last lines that the server wrote. */
 bool local_start(struct client *client, const char *dir, uint16_t port, const char *server,
     int64_t limit_ms, struct error *error);
+/* Runs SAVE on the node with this client port. */
+bool local_save(struct client *client, uint16_t port, int64_t limit_ms, struct error *error);
 /* Whether the caller has checked that a node can be stopped without losing keys. */
 enum local_check { LOCAL_ACCEPTS_LOSS, LOCAL_CHECKED, LOCAL_DID_NOT_ANSWER };
 /* Stops a node and waits until its process has ended: with SHUTDOWN SAVE, or with SIGTERM where it

@@ -397,6 +397,74 @@ Test(console_up, down_fails_if_a_node_dies_before_its_turn, LONG_TEST)
         "%s", report);
 }
 
+/* Stops the first primary with kill -9. Its replica doesn't take over. */
+static void crash_first_primary(int port)
+{
+    client_expect(client_open(port + 3), "OK", "CONFIG SET cluster-replica-no-failover yes");
+    shell_run(20000, NULL, "kill -9 $(cat nodes/%d/node.pid)", port);
+    wait_until(20000, slotctl("-p %d exec PING", port) != 0);
+}
+
+/* A third of the keys is missing in the append-only files of both nodes. */
+Test(console_up, keys_that_a_running_replica_has_only_in_memory_are_saved_and_missed, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    int port = start_with_keys();
+    struct client *primary = client_open(port);
+    slotctl("-p %d check", port);
+    client_expect(primary, "OK", "CONFIG SET appendonly no");
+    client_expect(client_open(port + 3), "OK", "CONFIG SET appendonly no");
+    for (int i = KEYS; i < KEYS + KEYS / 2; i++)
+        client_expect(primary, "OK", "SET {b}%d value", i);
+    client_set_timeout(primary, SLOTCTL_LIMIT_MS);
+    client_expect(primary, "1", "WAIT 1 0");
+    crash_first_primary(port);
+    cr_assert(
+        slotctl("up --dir nodes") == 1 && slotctl_printed("150 of 450 keys"), "%s", slotctl_output);
+    const char *advice = strstr(slotctl_output, "restore nodes/");
+    cr_assert(advice != NULL && slotctl_printed("/PORT/dump.rdb"), "%s", slotctl_output);
+    advice = scratch_copy(advice, (size_t)(strstr(advice, "PORT") - advice));
+    cr_expect_eq(slotctl("-p %d --yes %s%d/dump.rdb --missing", port, advice, port + 3), 0, "%s",
+        slotctl_output);
+    cr_expect_eq(client_integer(client_open(port), "DBSIZE"), KEYS + KEYS / 2);
+}
+
+Test(console_up, up_knows_that_config_set_has_disabled_the_append_only_file, LONG_TEST)
+{
+    int port = start_with_keys();
+    cr_assert_eq(slotctl("-p %d --yes config set appendonly no", port), 0, "%s", slotctl_output);
+    crash_first_primary(port);
+    cr_expect(slotctl("up --dir nodes") == 1 && slotctl_printed("no current append-only file"),
+        "%s", slotctl_output);
+}
+
+/* CONFIG REWRITE writes an absolute dir. */
+Test(console_up, a_copy_of_the_directory_leaves_the_original_alone, LONG_TEST)
+{
+    int port = start_with_keys();
+    client_expect(client_open(port), "OK", "CONFIG REWRITE");
+    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    shell_run(20000, NULL, "cp -a nodes copy");
+    cr_assert(slotctl("up --dir copy") == 1 && slotctl_printed("sets dir to") &&
+                  !slotctl_printed("started"),
+        "%s", slotctl_output);
+    cr_assert_eq(slotctl("up --dir nodes"), 0, "%s", slotctl_output);
+    cr_expect(
+        slotctl("down --dir copy --yes") == 0 && !slotctl_printed("stopped"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+}
+
+Test(console_up, a_removed_node_is_no_error, LONG_TEST)
+{
+    int port = start_with_keys();
+    cr_assert_eq(slotctl("-p %d --yes remove %d", port, port + 5), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    cr_expect(slotctl("up --dir nodes") == 0 && slotctl_printed("to add them") &&
+                  slotctl_printed(scratch_printf("add 127.0.0.1:%d\n", port + 5)),
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+}
+
 Test(console_up, up_starts_the_primaries_first, LONG_TEST)
 {
     int port = start_with_keys();
