@@ -6,17 +6,19 @@
  * their files are copied first. If a primary would start empty, its replicas start
  * before it, and it stays down if they have keys. */
 #include "console/cli/up.h"
+#include "common/text.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/create.h"
 #include "console/cli/wait.h"
 #include "console/client/client.h"
 #include "console/client/shell_words.h"
 #include "console/model/format.h"
-#include "console/model/lost_keys.h"
 #include "console/model/poll.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/local_copy.h"
+#include <fcntl.h>
 #include <stdio.h>
+#include <unistd.h>
 
 enum { UP_DIR, UP_NODES, UP_PORT, UP_REPLICAS, UP_SERVER };
 
@@ -25,6 +27,13 @@ enum {
     DEFAULT_PORT = 7001,
     DEFAULT_REPLICAS = 1,
     LAST_PORT = 65535 - ADDRESS_BUS_PORT_OFFSET
+};
+
+/* A running replica, before its primary is started. */
+struct up_replica {
+    bool is_known;           /* it has answered INFO */
+    bool must_save;          /* it has keys, but no append-only file */
+    int64_t persistent_keys; /* those without an expiry */
 };
 
 struct up {
@@ -40,10 +49,10 @@ struct up {
     bool started[LOCAL_NODES_MAX];
     bool adds_nodes;                  /* some had no directory yet */
     bool is_outside[LOCAL_NODES_MAX]; /* it isn't a member of the cluster */
-    /* What each running replica had while its primary was down; otherwise all zeroes. */
-    struct model_last_seen before[LOCAL_NODES_MAX];
-    char copy[LOCAL_PATH_MAX]; /* of the nodes' previous files; empty: none was needed */
-    bool has_saved;            /* a replica has written its RDB file for that copy */
+    struct up_replica before[LOCAL_NODES_MAX];
+    char creating[LOCAL_PATH_MAX + 16]; /* a file that exists while the cluster is being created */
+    char copy[LOCAL_PATH_MAX];          /* of the nodes' previous files; empty: none was needed */
+    bool has_saved;                     /* a replica has written its RDB file for that copy */
 };
 
 static bool up_read_number(
@@ -118,6 +127,7 @@ static int up_read(struct up *up, const struct cli_arguments *arguments)
     snprintf(up->down, sizeof up->down, "slotctl down --dir %.*s",
         BYTES_SHOWN(buffer_bytes(&dir), LOCAL_PATH_MAX));
     buffer_free(&dir);
+    text_print(up->creating, sizeof up->creating, "%s/creating", up->dir);
     return local_find_server(up->dir, arguments->values[UP_SERVER], up->server, &error)
                ? CLI_DONE
                : cli_fail(up->cli, CLI_PROBLEM, "%s", error.text);
@@ -210,24 +220,33 @@ static bool up_is_alone(const struct model_node *node)
 }
 
 /* Whether the nodes are a cluster, which is left as it is. A cluster that an interrupted run left
- * half created doesn't count. */
+ * half created doesn't count. Without up's record of that run, it could also be one that has lost
+ * its keys and a member. */
 static bool up_is_cluster(const struct up *up, const struct model *model)
 {
     size_t alone = 0;
-    create_let_settle(up->cli, up->nodes, (size_t)up->count, (unsigned)up->replicas);
+    bool was_interrupted = access(up->creating, F_OK) == 0;
+    if (was_interrupted)
+        create_let_settle(up->cli, up->nodes, (size_t)up->count, (unsigned)up->replicas);
     for (size_t i = 0; i < model->node_count; i++)
         alone += up_is_alone(model->nodes[i]);
     return alone < model->node_count &&
-           !plan_create_is_partly_made(model, up->nodes, (size_t)up->count, (unsigned)up->replicas);
+           !(was_interrupted && plan_create_is_partly_made(
+                                    model, up->nodes, (size_t)up->count, (unsigned)up->replicas));
 }
 
 static int up_create_cluster(struct up *up)
 {
     struct cli *cli = up->cli;
     bool yes = cli->options.yes;
+    int fd = open(up->creating, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
+    if (fd >= 0) /* otherwise only slotctl create can repeat an interrupted run */
+        close(fd);
     cli->options.yes = true; /* this is exactly what the user asked for */
     int code = create_cluster(cli, up->nodes, (size_t)up->count, (unsigned)up->replicas);
     cli->options.yes = yes;
+    if (code == CLI_DONE)
+        unlink(up->creating);
     return code == CLI_DONE ? wait_until_cluster_is(cli, WAIT_SYNCED, cli_whole_ms(cli)) : code;
 }
 
@@ -256,6 +275,12 @@ static struct model *up_model(struct up *up, const struct topology *members)
     return NULL;
 }
 
+/* A node that was removed while it was down still knows the members. */
+static bool up_is_outside(const struct model *model, int node)
+{
+    return up_is_alone(model->nodes[node]) || model_is_forgotten(model, node);
+}
+
 /* Nodes outside the cluster are an error, unless they existed before and no member is missing, as
  * after slotctl remove. */
 static int up_wait_for_cluster(struct up *up)
@@ -266,13 +291,13 @@ static int up_wait_for_cluster(struct up *up)
     bool is_error = up->adds_nodes;
     for (size_t i = cli->model->node_count; i-- > 0;) {
         const struct model_node *node = cli->model->nodes[i];
-        is_error |= model_node_is_lost(node);
-        if (node->has_view && !up_is_alone(node))
+        is_error |= !model_node_responds(node);
+        if (node->has_view && !up_is_outside(cli->model, (int)i))
             member = node->address;
     }
     for (int64_t i = 0; i < up->count; i++) {
         for (size_t n = 0; n < cli->model->node_count; n++)
-            up->is_outside[i] |= up_is_alone(cli->model->nodes[n]) &&
+            up->is_outside[i] |= up_is_outside(cli->model, (int)n) &&
                                  cli->model->nodes[n]->address.port == up->nodes[i].port;
         if (up->is_outside[i])
             buffer_printf(&alone, " 127.0.0.1:%u", up->nodes[i].port);
@@ -340,9 +365,9 @@ static void up_note_replicas(struct up *up, const struct model *model)
         int primary = model_find_id(model, &node->primary);
         if (primary != MODEL_NOBODY && model_node_responds(model->nodes[primary]))
             continue;
-        up->before[i] = lost_keys_summarize(model, index);
-        up->before[i].wall = model->merged_wall;
-        up->before[i].saving = model_node_saving(node);
+        up->before[i] = (struct up_replica){ .is_known = true,
+            .must_save = node->figures.keys > 0 && model_node_saving(node) != MODEL_SAVES_AOF,
+            .persistent_keys = node->figures.keys - node->figures.expires };
     }
 }
 
@@ -351,8 +376,10 @@ static void up_note_replicas(struct up *up, const struct model *model)
 static int up_check_restarts(struct up *up)
 {
     struct topology members = {};
-    for (int64_t i = 0; up->stopped == up->count && i < up->count && members.count == 0; i++)
+    for (int64_t i = 0; up->stopped == up->count && i < up->count && members.count < 2; i++) {
+        topology_free(&members); /* that of a removed node */
         local_read_topology(up->dir, up->ports[i], &members);
+    }
     bool may_run = up->stopped < up->count || members.count > 1;
     struct model *model = up->stopped > 0 && may_run ? up_model(up, &members) : NULL;
     topology_free(&members);
@@ -385,9 +412,35 @@ static bool up_start_node(struct up *up, int64_t i)
     return true;
 }
 
+/* Whether this port names one of the nodes, and that wasn't running. */
+static bool up_is_stopped(const struct up *up, uint16_t port)
+{
+    for (int64_t i = 0; i < up->count; i++)
+        if (up->ports[i] == port)
+            return !up->running[i];
+    return false;
+}
+
+/* Makes sure that the files of a running replica have all its keys. */
+static bool up_save_replica(struct up *up, int64_t i, struct error *error)
+{
+    if (!up->before[i].is_known && up_is_stopped(up, local_find_primary(up->dir, up->ports[i])))
+        return error_set(error,
+            "replica %u may have keys that its primary lacks, but doesn't answer INFO. Check the "
+            "password, and that the replica isn't hanging",
+            up->ports[i]);
+    if (!up->before[i].must_save)
+        return true;
+    up->has_saved = true;
+    return local_save(up->cli->client, up->nodes[i].port, cli_whole_ms(up->cli), error) ||
+           error_prefix(error,
+               "replica %u may have keys that its primary lacks, and SAVE has failed",
+               up->ports[i]);
+}
+
 /* Copies the files of the stopped nodes. If one of them is a primary, it also copies those of the
- * running replicas, which first save their keys if they have no append-only file. slotd needs no
- * copy, because it saves its keys before a resynchronization could lose them. Returns an exit code. */
+ * running replicas. slotd needs no copy, because it saves its keys before a resynchronization could
+ * lose them. Returns an exit code. */
 static int up_copy_files(struct up *up)
 {
     uint16_t ports[LOCAL_NODES_MAX];
@@ -405,15 +458,9 @@ static int up_copy_files(struct up *up)
     for (int64_t i = 0; i < up->count && starts_primary; i++) {
         if (!up->running[i] || local_find_primary(up->dir, up->ports[i]) == 0)
             continue;
+        if (!up_save_replica(up, i, &error))
+            return cli_fail(up->cli, CLI_PROBLEM, "no node was started: %s", error.text);
         ports[count++] = up->ports[i];
-        bool must_save = up->before[i].keys > 0 && up->before[i].saving != MODEL_SAVES_AOF;
-        up->has_saved |= must_save;
-        if (must_save &&
-            !local_save(up->cli->client, up->nodes[i].port, cli_whole_ms(up->cli), &error))
-            return cli_fail(up->cli, CLI_PROBLEM,
-                "no node was started: replica %u may have keys that its primary lacks, and SAVE "
-                "has failed on it (%s)",
-                up->ports[i], error.text);
     }
     if (count == 0)
         return CLI_DONE;
@@ -433,11 +480,7 @@ static bool up_start_replicas(struct up *up)
     bool has_started = false;
     for (int64_t i = 0; i < up->count; i++) {
         uint16_t primary = local_find_primary(up->dir, up->ports[i]);
-        int64_t index = 0;
-        while (index < up->count && up->ports[index] != primary)
-            index++;
-        if (up->running[i] || index == up->count || up->running[index] ||
-            !local_starts_empty(up->dir, primary))
+        if (up->running[i] || !up_is_stopped(up, primary) || !local_starts_empty(up->dir, primary))
             continue;
         if (!up_start_node(up, i))
             return false;
@@ -475,48 +518,65 @@ static bool up_start_nodes(struct up *up)
     return refusal.text[0] == '\0';
 }
 
-/* These counts are only seconds old, so even a small difference is reported. */
-static void up_compare_replicas(struct up *up)
+static bool up_has_found_loss(
+    const struct model *model, const struct node_id *primary, int64_t since)
+{
+    for (unsigned i = 0; i < model->log.loss_count; i++)
+        if (model->log.losses[i].wall >= since &&
+            node_id_equal(&model->log.losses[i].node, primary))
+            return true;
+    return false;
+}
+
+/* The earlier counts are only seconds old, so even a small difference is reported. Keys with an
+ * expiry are left out, because a replica without a primary still counts those that have expired. */
+static void up_compare_replicas(struct up *up, int64_t since)
 {
     struct model *model = up->cli->model;
     for (int64_t i = 0; i < up->count; i++) {
-        const struct model_last_seen *before = &up->before[i];
-        int index = before->keys > 0 ? up_find_member(model, &up->nodes[i]) : MODEL_NOBODY;
+        int index = up->before[i].is_known ? up_find_member(model, &up->nodes[i]) : MODEL_NOBODY;
         const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
-        if (node == NULL || !finding_has_figures(node) || !node->replica)
+        if (node == NULL || !finding_has_figures(node) || !node->replica || !node->figures.link_up)
             continue;
-        int64_t missing = lost_keys_count_missing(
-            before, node, node->figures.keys, model->merged_wall - before->wall);
+        int64_t had = up->before[i].persistent_keys,
+                missing = had - (node->figures.keys - node->figures.expires);
         struct format lost, keys;
-        if (missing > 0)
+        if (missing > 0 && !up_has_found_loss(model, &node->primary, since))
             last_seen_save_warning(model, &node->primary,
-                "replica %u has lost %s of %s by copying its restarted primary, unless they had "
-                "expired or been deleted",
-                up->ports[i], format_count(&lost, missing), format_keys(&keys, before->keys));
+                "replica %u has lost %s of %s without an expiry by copying its restarted primary, "
+                "unless clients have deleted them",
+                up->ports[i], format_count(&lost, missing), format_keys(&keys, had));
     }
 }
 
-/* Fails if keys that slotctl has seen earlier are missing since that time. */
-static int up_check_losses(struct up *up, int64_t since)
+/* Fails if keys that slotctl has seen earlier are missing since that time. code: the result of
+ * waiting for the cluster, which is returned otherwise. */
+static int up_check_losses(struct up *up, int64_t since, int code)
 {
-    char why[sizeof up->cli->error];
-    last_seen_update(up->cli->model, true); /* so that possible losses count, too */
-    if (cli_check_losses(up->cli, since) == CLI_DONE) {
-        up_compare_replicas(up);
-        if (cli_check_losses(up->cli, since) == CLI_DONE)
-            return CLI_DONE;
-    }
-    memcpy(why, up->cli->error, sizeof why);
+    struct cli *cli = up->cli;
+    char state[sizeof cli->error] = "the cluster is up", why[sizeof cli->error];
+    if (code != CLI_DONE)
+        memcpy(state, cli->error, sizeof state);
+    last_seen_update(cli->model, true); /* so that possible losses count, too */
+    cli_remember_losses(cli);           /* waits for the losses that any command would find */
+    up_compare_replicas(up, since);
+    if (cli_check_losses(cli, since) == CLI_DONE)
+        return code == CLI_DONE ? code : cli_fail(cli, code, "%s", state);
+    memcpy(why, cli->error, sizeof why);
+    const char *joint = code == CLI_DONE ? ", but" : "\nAlso,";
     if (up->copy[0] == '\0')
-        return cli_fail(up->cli, CLI_PROBLEM, "the cluster is up, but %.400s", why);
-    return cli_fail(up->cli, CLI_PROBLEM,
-        "the cluster is up, but %.400s\nThe copy may have these keys: slotctl restore "
-        "%.300s/PORT%s",
-        why, up->copy,
+        return cli_fail(cli, CLI_PROBLEM, "%.400s%s %.400s", state, joint, why);
+    struct buffer copy = {};
+    shell_words_quote(&copy, bytes_of(up->copy));
+    cli_fail(cli, CLI_PROBLEM,
+        "%.300s%s %.400s\nThe copy may have these keys: %s restore %.*s/PORT%s", state, joint, why,
+        client_command(cli->client, &cli->options.seed).text, BYTES_SHOWN(buffer_bytes(&copy), 300),
         up->has_saved ? "/dump.rdb --missing restores those of a replica that was running without "
                         "an append-only file"
                       : " --missing restores an RDB file, and explains how to convert an "
                         "append-only file");
+    buffer_free(&copy);
+    return CLI_PROBLEM;
 }
 
 static int up_start(struct up *up)
@@ -543,8 +603,9 @@ static int up_start(struct up *up)
         return CLI_NO_CONNECTION;
     if (!up_is_cluster(up, model))
         return up_create_cluster(up);
+    unlink(up->creating);
     code = up_wait_for_cluster(up);
-    return code == CLI_DONE && may_lose ? up_check_losses(up, begun) : code;
+    return may_lose && code != CLI_NO_CONNECTION ? up_check_losses(up, begun, code) : code;
 }
 
 /* After a failure: adds to the error how to stop the nodes that were started. */
@@ -560,8 +621,8 @@ static void up_name_started(struct up *up, int code)
     char why[sizeof up->cli->error];
     memcpy(why, up->cli->error, sizeof why);
     if (count > 0)
-        cli_fail(up->cli, code, "%.700s\n%u node%s started and still run%s; to stop all nodes: %s",
-            why, count, count == 1 ? " was" : "s were", count == 1 ? "s" : "", up->down);
+        cli_fail(up->cli, code, "%s\n%u node%s started and still run%s; to stop all nodes: %s", why,
+            count, count == 1 ? " was" : "s were", count == 1 ? "s" : "", up->down);
 }
 
 static int up_check(struct cli *cli, const struct cli_arguments *arguments)
@@ -613,7 +674,8 @@ const struct cli_command up_command = {
         "still has its keys. If any replica is already running and has keys, the primary is "
         "started only if it has an append-only file. Unless the nodes were stopped cleanly with "
         "slotctl down, the command then checks for lost keys, as slotctl check does, and compares "
-        "the number of keys of each replica that was already running. Otherwise, the loss of less "
+        "the number of keys without an expiry on each replica that was already running. Otherwise, "
+        "the loss of less "
         "than half of a shard's keys can go unnoticed, and so can older values.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",

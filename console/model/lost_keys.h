@@ -55,10 +55,6 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
  * other shards suggest. seen_keys: the shard's last count, or 0; a high one makes this needless. */
 enum lost_keys_result lost_keys_find_empty_start(
     const struct model *model, int index, int64_t seen_keys, struct model_event *loss);
-/* How many of the keys that were seen are missing on the node if at most `left` remained `ms`
- * later, not counting those that may have expired. Negative if there are more. */
-int64_t lost_keys_count_missing(
-    const struct model_last_seen *seen, const struct model_node *node, int64_t left, int64_t ms);
 /* The event of a loss, without its text. certain: clients can't have deleted the keys. */
 struct model_event lost_keys_event(const struct node_id *primary, int64_t wall, bool certain);
 /* Whether one count of lost keys exceeds another by more than consoles usually differ. */

@@ -147,8 +147,9 @@ static bool lost_keys_has_missed_history(
            lost_keys_are_many(seen, seen->keys - node->last_seen.keys);
 }
 
-/* Keys that were presumed to expire must not make up for missing keys without an expiry. */
-int64_t lost_keys_count_missing(
+/* How many of the keys that were seen are missing if at most `left` remained `ms` later. Keys that
+ * were presumed to expire must not make up for missing keys without an expiry. */
+static int64_t lost_keys_count_missing(
     const struct model_last_seen *seen, const struct model_node *node, int64_t left, int64_t ms)
 {
     int64_t permanent = (seen->keys - seen->expires) - (node->figures.keys - node->figures.expires);

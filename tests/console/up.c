@@ -377,6 +377,12 @@ Test(console_up, down_stops_the_replicas_first, LONG_TEST)
         "%s", slotctl_output);
 }
 
+static void kill_node(int port)
+{
+    shell_run(20000, NULL, "kill -9 $(cat nodes/%d/node.pid)", port);
+    wait_until(20000, slotctl("-p %d exec PING", port) != 0);
+}
+
 /* The first primary saves slowly, and the last one is killed meanwhile. */
 Test(console_up, down_fails_if_a_node_dies_before_its_turn, LONG_TEST)
 {
@@ -388,8 +394,7 @@ Test(console_up, down_fails_if_a_node_dies_before_its_turn, LONG_TEST)
         slotctl_start(output, scratch_printf("down --dir %s --yes", scratch_path("nodes")));
     wait_until(60000, shell_run(20000, NULL, "ls nodes/%d/temp-*.rdb", port) == 0);
     kill(down, SIGSTOP);
-    shell_run(20000, NULL, "kill -9 $(cat nodes/%d/node.pid)", port + 2);
-    wait_until(20000, slotctl("-p %d exec PING", port + 2) != 0);
+    kill_node(port + 2);
     kill(down, SIGCONT);
     waitpid(down, &status, 0);
     const char *report = file_read(output, NULL);
@@ -397,12 +402,11 @@ Test(console_up, down_fails_if_a_node_dies_before_its_turn, LONG_TEST)
         "%s", report);
 }
 
-/* Stops the first primary with kill -9. Its replica doesn't take over. */
+/* Its replica doesn't take over. */
 static void crash_first_primary(int port)
 {
     client_expect(client_open(port + 3), "OK", "CONFIG SET cluster-replica-no-failover yes");
-    shell_run(20000, NULL, "kill -9 $(cat nodes/%d/node.pid)", port);
-    wait_until(20000, slotctl("-p %d exec PING", port) != 0);
+    kill_node(port);
 }
 
 /* A third of the keys is missing in the append-only files of both nodes. */
@@ -454,15 +458,42 @@ Test(console_up, a_copy_of_the_directory_leaves_the_original_alone, LONG_TEST)
     cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
 }
 
-Test(console_up, a_removed_node_is_no_error, LONG_TEST)
+/* One node is removed while it runs, and one while it is down. A cluster without keys that lacks
+ * members resembles one whose creation was interrupted. */
+Test(console_up, removed_nodes_are_no_error, LONG_TEST)
 {
     int port = start_with_keys();
+    client_expect(client_open(port), "OK", "FLUSHALL");
     cr_assert_eq(slotctl("-p %d --yes remove %d", port, port + 5), 0, "%s", slotctl_output);
-    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
-    cr_expect(slotctl("up --dir nodes") == 0 && slotctl_printed("to add them") &&
-                  slotctl_printed(scratch_printf("add 127.0.0.1:%d\n", port + 5)),
+    kill_node(port + 4);
+    cr_assert_eq(slotctl("-p %d --yes remove %d", port, port + 4), 0, "%s", slotctl_output);
+    cr_expect(
+        slotctl("up --dir nodes") == 0 && !slotctl_printed("reset") &&
+            slotctl_printed(scratch_printf("add 127.0.0.1:%d 127.0.0.1:%d\n", port + 4, port + 5)),
         "%s", slotctl_output);
-    cr_expect_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+}
+
+Test(console_up, expired_keys_of_a_running_replica_are_no_loss, LONG_TEST)
+{
+    int port = start_with_keys();
+    struct client *primary = client_open(port), *replica = client_open(port + 3);
+    client_expect(primary, "OK", "SET {b}short value PX 2000");
+    client_expect(primary, "1", "WAIT 1 0");
+    crash_first_primary(port);
+    client_expect(replica, "OK", "CONFIG SET cluster-allow-reads-when-down yes");
+    client_expect(replica, "OK", "READONLY");
+    wait_until(20000, client_integer(replica, "EXISTS {b}short") == 0);
+    cr_expect_eq(slotctl("up --dir nodes"), 0, "%s", slotctl_output);
+}
+
+Test(console_up, no_primary_is_started_beside_a_replica_that_cannot_be_asked, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    int port = start_with_keys();
+    crash_first_primary(port);
+    client_expect(client_open(port + 3), "OK", "CONFIG SET requirepass secret");
+    cr_expect(slotctl("up --dir nodes") == 1 && slotctl_printed("no node was started"), "%s",
+        slotctl_output);
 }
 
 Test(console_up, up_starts_the_primaries_first, LONG_TEST)
