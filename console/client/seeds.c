@@ -4,6 +4,7 @@
 #include "common/number.h"
 #include "console/client/client.h"
 #include "console/client/node.h"
+#include "console/client/reply.h"
 #include "console/client/resolve.h"
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -80,12 +81,17 @@ bool seeds_parse(struct bytes text, struct seeds *seeds, struct error *error)
     }
 }
 
-/* --- the first that answers --- */
+/* --- the best that answers --- */
+
+/* A node that has lost its nodes.conf is alone, and would hide the cluster. An error, such as BUSY
+ * or NOAUTH, may come from a member. */
+enum seeds_rank { SEEDS_NO_ANSWER, SEEDS_ALONE, SEEDS_ERROR, SEEDS_MEMBER };
 
 struct seeds_search {
     struct client_node *nodes[SEEDS_MAX];
     size_t waiting;
     const struct client_node *found; /* NULL: none yet */
+    enum seeds_rank rank;            /* of that node */
     struct error error;
 };
 
@@ -95,15 +101,25 @@ struct seeds_request {
     size_t index;
 };
 
-/* An error is an answer, too: the node is there. */
+static enum seeds_rank seeds_rank_reply(const redisReply *reply)
+{
+    struct bytes info;
+    if (reply_is_error(reply) || !reply_text(reply, &info))
+        return SEEDS_ERROR;
+    return reply_field_number(info, "cluster_known_nodes", 0) > 1 ? SEEDS_MEMBER : SEEDS_ALONE;
+}
+
 static void seeds_on_answer(void *context, struct client_answer *answer)
 {
     struct seeds_request *request = context;
     struct seeds_search *search = request->search;
     search->waiting--;
     if (answer->result == CLIENT_ANSWERED) {
-        if (search->found == NULL)
+        enum seeds_rank rank = seeds_rank_reply(answer->reply);
+        if (rank > search->rank) {
             search->found = search->nodes[request->index];
+            search->rank = rank;
+        }
         return;
     }
     size_t len = strlen(search->error.text);
@@ -114,7 +130,7 @@ static void seeds_on_answer(void *context, struct client_answer *answer)
 static bool seeds_are_asked(void *context)
 {
     const struct seeds_search *search = context;
-    return search->found != NULL || search->waiting == 0;
+    return search->rank == SEEDS_MEMBER || search->waiting == 0;
 }
 
 bool seeds_choose(struct client *client, struct seeds *seeds, struct error *error)
@@ -128,7 +144,7 @@ bool seeds_choose(struct client *client, struct seeds *seeds, struct error *erro
         requests[i] = (struct seeds_request){ &search, i };
         search.nodes[i] = client_node_new(client, &seeds->nodes[i]);
         client_node_send_words(search.nodes[i], client_options(client)->connect_ms, seeds_on_answer,
-            &requests[i], "PING", NULL);
+            &requests[i], "CLUSTER", "INFO", NULL);
     }
     client_run_until(client, seeds_are_asked, &search, -1);
     seeds->is_chosen = search.found != NULL;

@@ -1,5 +1,4 @@
-/* The seed nodes, which the user specifies. All other nodes are discovered through the first seed
- * that answers. */
+/* The seed nodes, which the user specifies. All other nodes are discovered through one of them. */
 #ifndef CONSOLE_CLIENT_SEEDS_H
 #define CONSOLE_CLIENT_SEEDS_H
 
@@ -22,9 +21,10 @@ struct seeds {
 bool seeds_parse_node(struct bytes text, struct address *node, struct error *error);
 /* Parses a comma-separated list, and replaces the seeds. */
 bool seeds_parse(struct bytes text, struct seeds *seeds, struct error *error);
-/* Contacts all seeds in parallel, and moves the first that answers to the front. Does nothing if
- * there is only one, or if one has been chosen. Runs the loop, so it must not be called from inside
- * it. If none answers, returns false, and the error lists the reason for each. */
+/* Contacts all seeds in parallel, and moves the first that knows other nodes to the front, or else
+ * another that answers. Does nothing if there is only one, or if one has been chosen. Runs the
+ * loop, so it must not be called from inside it. If none answers, returns false, and the error
+ * lists the reason for each. */
 bool seeds_choose(struct client *client, struct seeds *seeds, struct error *error);
 
 #endif

@@ -238,6 +238,18 @@ Test(console_connect, the_first_node_that_answers_counts)
     node_resume(nodes[0]);
 }
 
+/* The blank node is listed many times, so that it is nearly sure to answer first. */
+Test(console_connect, a_blank_seed_does_not_hide_the_cluster, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "");
+    const char *blank = node_address(node_start("cluster-enabled yes\n"));
+    const char *seeds = node_address(cluster->nodes[0]);
+    for (int i = 0; i < 15; i++)
+        seeds = scratch_printf("%s,%s", blank, seeds);
+    cr_expect_eq(slotctl("-h %s exec CLUSTER MYID", seeds), 0, "%s", slotctl_output);
+    cr_expect_str_eq(slotctl_output, scratch_printf("%s\n", node_id(cluster->nodes[0])));
+}
+
 /* Where slotctl may not open enough files for all nodes, it says that instead of reporting them as
  * unresponsive. It raises its soft limit by itself. */
 Test(console_connect, nodes_above_the_limit_of_files_are_not_asked)
