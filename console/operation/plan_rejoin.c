@@ -389,6 +389,19 @@ static bool plan_rejoin_check_election(const struct rejoin *rejoin, const struct
         finding_node_name(model, replica).text, finding_node_name(model, rejoin->old).text);
 }
 
+/* A node gets its epoch and its slots before it meets others, and can't get them afterwards. */
+static bool plan_rejoin_check_unmet(const struct rejoin *rejoin)
+{
+    struct finding_text name = finding_node_name(rejoin->model, rejoin->node);
+    return rejoin->model->nodes[rejoin->node]->view.line_count == 1 ||
+           !slot_set_is_empty(&rejoin->taken) ||
+           error_set(rejoin->error,
+               "%s has already joined a cluster, so it can't take over the slots of %s. Run "
+               "slotctl "
+               "remove %s, and then repeat this command",
+               name.text, finding_node_name(rejoin->model, rejoin->old).text, name.text);
+}
+
 /* The old ID still has its slots. They go to the node that has the newest keys. */
 static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
 {
@@ -418,7 +431,7 @@ static bool plan_rejoin_with_slots(const struct rejoin *rejoin)
         return plan_rejoin_refuse_lost_replica(rejoin, recovery.lost_replica, false);
     if (in_doubt && !rejoin->accepts_loss)
         return plan_rejoin_refuse_guess(rejoin, recovery.replica);
-    if (!plan_rejoin_check_election(rejoin, &recovery))
+    if (!plan_rejoin_check_election(rejoin, &recovery) || !plan_rejoin_check_unmet(rejoin))
         return false;
     plan_rejoin_as_primary(rejoin);
     if (is_newest)

@@ -56,6 +56,23 @@ Test(console_nodes_conf, the_advice_of_a_refused_replace_names_a_member, CASE_TE
         "%s", slotctl_output);
 }
 
+Test(console_nodes_conf, a_node_that_was_added_by_mistake_is_removed_first, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *node = cluster->nodes[0];
+    int port = node_port(cluster->nodes[1]);
+    const char *id = restart_without_nodes_conf(node);
+    const char *replace =
+        scratch_printf("-p %d --yes replace %s %s --accept-loss", port, id, node_address(node));
+    expect_found(
+        port, "slots-not-served", "problem", scratch_printf("%s has lost its address", id));
+    cr_assert_eq(slotctl("-p %d --yes add %s", port, node_address(node)), 0, "%s", slotctl_output);
+    cr_assert(
+        slotctl("%s", replace) == 1 && slotctl_printed("has already joined"), "%s", slotctl_output);
+    cr_assert_eq(slotctl("-p %d --yes remove %d", port, node_port(node)), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s", replace), 0, "%s", slotctl_output);
+}
+
 /* No replica is elected by itself. */
 static void nodes_without_nodes_conf_are_added_again(void)
 {
