@@ -433,6 +433,25 @@ static bool lost_keys_is_awaited(const struct model *model, int index)
     return false;
 }
 
+/* Redis and Valkey can elect a replica that has never synchronized. It then has no second
+ * replication ID, just like a primary that has restarted empty. */
+static const char *lost_keys_guess_cause(const struct model_node *node)
+{
+    if (node->figures.backlog_start < node->figures.second_offset)
+        return "took over";
+    bool may_be_unsynced = !model_node_is_slotd(node) &&
+                           setting_number(&node->settings, SETTING_VALIDITY_FACTOR, 1) == 0;
+    return node->figures.second_offset > 0 || may_be_unsynced ? "took over or was restarted"
+                                                              : "was restarted";
+}
+
+static bool lost_keys_is_fuller(const struct model *model, int replica)
+{
+    const struct model_node *node = model->nodes[replica];
+    return finding_has_figures(node) && !node->figures.link_up &&
+           node->figures.keys > model->nodes[model_find_id(model, &node->primary)]->figures.keys;
+}
+
 /* The end of a report, after the name of the primary. */
 static struct finding_text lost_keys_describe_cause(
     const struct model *model, const struct model_node *node, const struct lost_keys_fate *fate)
@@ -462,11 +481,11 @@ static struct finding_text lost_keys_describe_cause(
         text_print(text.text, sizeof text.text,
             "has been a replica since, and may have lost them in a full sync");
     else if (lost_keys_was_last_copy(seen, node)) /* it was a primary already when they were seen */
-        text_print(text.text, sizeof text.text,
-            "%s without them, and no replica that answers still has them",
-            node->figures.backlog_start < node->figures.second_offset ? "took over"
-            : node->figures.second_offset > 0                         ? "took over or was restarted"
-                                                                      : "was restarted");
+        text_print(text.text, sizeof text.text, "%s without them%s", lost_keys_guess_cause(node),
+            model_find_replica(model, model_find_id(model, &node->id), lost_keys_is_fuller) !=
+                    MODEL_NOBODY
+                ? ""
+                : ", and no replica that answers still has them");
     else
         text_print(text.text, sizeof text.text,
             "%s without them within %s after they were last seen", cause,
