@@ -104,6 +104,8 @@ struct seeds_request {
 static enum seeds_rank seeds_rank_reply(const redisReply *reply)
 {
     struct bytes info;
+    if (reply_error_is(reply, "NOPERM")) /* no other seed would tell this user more */
+        return SEEDS_MEMBER;
     if (reply_is_error(reply) || !reply_text(reply, &info))
         return SEEDS_ERROR;
     return reply_field_number(info, "cluster_known_nodes", 0) > 1 ? SEEDS_MEMBER : SEEDS_ALONE;
