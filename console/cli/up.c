@@ -223,6 +223,14 @@ static bool up_is_outside(const struct model *model, int node)
     return up_is_alone(model->nodes[node]) || model_is_forgotten(model, node);
 }
 
+static int up_find_outsider(const struct model *model, uint16_t port)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (model->nodes[i]->address.port == port && up_is_outside(model, i))
+            return i;
+    return MODEL_NOBODY;
+}
+
 /* Nodes outside the cluster are an error, unless they existed before and no member is missing, as
  * after slotctl remove. */
 static int up_wait_for_cluster(struct up *up)
@@ -230,7 +238,7 @@ static int up_wait_for_cluster(struct up *up)
     struct cli *cli = up->cli;
     struct buffer alone = {};
     struct address member = cli->options.seed;
-    bool is_error = up->adds_nodes;
+    bool is_error = up->adds_nodes, has_outsider = false;
     for (size_t i = cli->model->node_count; i-- > 0;) {
         const struct model_node *node = cli->model->nodes[i];
         is_error |= !model_node_responds(node);
@@ -238,11 +246,17 @@ static int up_wait_for_cluster(struct up *up)
             member = node->address;
     }
     for (int64_t i = 0; i < up->count; i++) {
-        for (size_t n = 0; n < cli->model->node_count; n++)
-            up->is_outside[i] |= up_is_outside(cli->model, (int)n) &&
-                                 cli->model->nodes[n]->address.port == up->nodes[i].port;
-        if (up->is_outside[i])
+        int n = up_find_outsider(cli->model, up->nodes[i].port);
+        if (n == MODEL_NOBODY)
+            continue;
+        up->is_outside[i] = has_outsider = true;
+        if (up_is_alone(cli->model->nodes[n]))
             buffer_printf(&alone, " 127.0.0.1:%u", up->nodes[i].port);
+        else
+            cli_announce(cli,
+                "the other nodes have forgotten %u. If you have removed it, stop it, and move its "
+                "directory out of %s. Otherwise, run %s check",
+                up->ports[i], up->dir, client_command(cli->client, &up->nodes[i]).text);
     }
     int code = CLI_DONE;
     if (alone.len > 0 && is_error) {
@@ -253,8 +267,9 @@ static int up_wait_for_cluster(struct up *up)
     } else if (alone.len > 0) {
         cli_announce(cli, "some of these nodes aren't in the cluster; to add them: %s add%.*s",
             client_command(cli->client, &member).text, BYTES_SHOWN(buffer_bytes(&alone), 500));
-        code = up_model(up, NULL) != NULL ? CLI_DONE : CLI_NO_CONNECTION;
     }
+    if (code == CLI_DONE && has_outsider && up_model(up, NULL) == NULL)
+        code = CLI_NO_CONNECTION;
     buffer_free(&alone);
     return code == CLI_DONE ? wait_until_cluster_is(cli, WAIT_SYNCED, cli_whole_ms(cli)) : code;
 }

@@ -467,9 +467,9 @@ Test(console_up, removed_nodes_are_no_error, LONG_TEST)
     cr_assert_eq(slotctl("-p %d --yes remove %d", port, port + 5), 0, "%s", slotctl_output);
     kill_node(port + 4);
     cr_assert_eq(slotctl("-p %d --yes remove %d", port, port + 4), 0, "%s", slotctl_output);
-    cr_expect(
-        slotctl("up --dir nodes") == 0 && !slotctl_printed("reset") &&
-            slotctl_printed(scratch_printf("add 127.0.0.1:%d 127.0.0.1:%d\n", port + 4, port + 5)),
+    cr_expect(slotctl("up --dir nodes") == 0 && !slotctl_printed("reset") &&
+                  slotctl_printed(scratch_printf("forgotten %d", port + 4)) &&
+                  slotctl_printed(scratch_printf("add 127.0.0.1:%d\n", port + 5)),
         "%s", slotctl_output);
 }
 
