@@ -108,6 +108,25 @@ static bool plan_add_check_stranger(
                      node->slot_count);
 }
 
+/* A node that has come back without its nodes.conf can take over its old slots only while it knows
+ * no other node. */
+static bool plan_add_check_returned(
+    const struct model *model, const struct address *address, struct error *error)
+{
+    char name[ADDRESS_TEXT_MAX];
+    address_format(name, address);
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *old = model->nodes[i];
+        if (old->slot_count > 0 && old->address.port == 0 &&
+            strcmp(old->last_seen.address, name) == 0)
+            return error_set(error,
+                "%s was the address of %.8s, which still owns slots, so this may be that node "
+                "without its files. slotctl check shows how to recover the shard",
+                name, old->id.text);
+    }
+    return true;
+}
+
 /* Whether an interrupted run has let the node join already: it and the primary know each other, or
  * one of them does so far, and it has no slots. All steps are then repeated, which does no harm. */
 static bool plan_add_has_joined(
@@ -217,6 +236,9 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
         if (!plan_add_check_json(model, &nodes[i], primary, error) ||
             !plan_add_check_databases(model, &nodes[i], primary, error) ||
             !plan_add_check_imports(model, &nodes[i], primary, error))
+            return false;
+    for (size_t i = 0; i < count; i++)
+        if (!plan_add_check_returned(model, &nodes[i], error))
             return false;
     for (size_t i = 0; i < count; i++) {
         bool foreign = plan_add_is_foreign(model, &nodes[i], primary);

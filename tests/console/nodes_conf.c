@@ -56,22 +56,35 @@ Test(console_nodes_conf, the_advice_of_a_refused_replace_names_a_member, CASE_TE
         "%s", slotctl_output);
 }
 
-Test(console_nodes_conf, a_node_that_was_added_by_mistake_is_removed_first, CASE_TEST)
+static void a_node_that_has_joined_too_early_is_reset_first(void)
 {
     struct cluster *cluster = cluster_start(3, 0, "");
     struct node *node = cluster->nodes[0];
     int port = node_port(cluster->nodes[1]);
-    const char *id = restart_without_nodes_conf(node);
+    slotctl("-p %d check", port);
+    const char *id = restart_without_nodes_conf(node),
+               *second_id = scratch_printf("%.8s", node_id(node));
     const char *replace =
         scratch_printf("-p %d --yes replace %s %s --accept-loss", port, id, node_address(node));
     expect_found(
         port, "slots-not-served", "problem", scratch_printf("%s has lost its address", id));
-    cr_assert_eq(slotctl("-p %d --yes add %s", port, node_address(node)), 0, "%s", slotctl_output);
-    cr_assert(
-        slotctl("%s", replace) == 1 && slotctl_printed("has already joined"), "%s", slotctl_output);
-    cr_assert_eq(slotctl("-p %d --yes remove %d", port, node_port(node)), 0, "%s", slotctl_output);
+    cr_expect(slotctl("-p %d --yes add %s", port, node_address(node)) == 1 &&
+                  slotctl_printed("still owns slots"),
+        "%s", slotctl_output);
+    node_expect(node, "OK", "CLUSTER MEET 127.0.0.1 %d", port);
+    wait_until(
+        FINDING_LIMIT_MS, strstr(node_text(cluster->nodes[2], "CLUSTER NODES"), second_id) != NULL);
+    cr_assert(slotctl("%s", replace) == 1 && slotctl_printed("has already joined") &&
+                  slotctl_printed(second_id),
+        "%s", slotctl_output);
+    node_expect(node, "OK", "CLUSTER RESET HARD");
+    expect_found(
+        port, "node-down", "warning", scratch_printf("%s has lost its address", second_id));
     cr_expect_eq(slotctl("%s", replace), 0, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes remove %s", port, second_id), 0, "%s", slotctl_output);
 }
+
+TEST_BOTH(console_nodes_conf, a_node_that_has_joined_too_early_is_reset_first, CASE_TEST)
 
 /* No replica is elected by itself. */
 static void nodes_without_nodes_conf_are_added_again(void)
