@@ -31,26 +31,6 @@ static struct finding_text findings_name_last_copy(
     return text;
 }
 
-/* A replica that was down may have taken over with the keys after their loss was reported. But the
- * successor's keys may just as well be new ones, so the report stays. */
-static struct finding_text findings_name_successor(
-    const struct model *model, const struct model_event *loss)
-{
-    struct finding_text text = { "" };
-    struct format keys;
-    int former = node_id_is_set(&loss->node) ? model_find_id(model, &loss->node) : MODEL_NOBODY;
-    int shard = former != MODEL_NOBODY && !loss->is_of_move ? model->nodes[former]->shard : -1;
-    int primary = shard >= 0 ? model->shards[shard].primary : MODEL_NOBODY;
-    if (primary != MODEL_NOBODY && primary != former &&
-        finding_has_figures(model->nodes[primary]) && loss->keys > 0 &&
-        2 * model->nodes[primary]->figures.keys >= loss->keys)
-        text_print(text.text, sizeof text.text,
-            "; %s has taken over since, and has %s, so check whether they are back",
-            finding_node_name(model, primary).text,
-            format_keys(&keys, model->nodes[primary]->figures.keys));
-    return text;
-}
-
 /* A loss may be noticed days later. The earlier time shows which backups still have the keys. */
 static struct finding_text findings_date_loss(
     const struct model *model, const struct model_event *loss)
@@ -79,9 +59,8 @@ static void findings_find_lost_keys(
     struct recovery_backup first = recovery_backup_describe(model, holders, count);
     for (unsigned i = 0; i < model->log.loss_count; i++) {
         const struct model_event *loss = &model->log.losses[i];
-        struct finding *finding =
-            finding_add(findings, row, model, MODEL_NOBODY, "%s (%s)%s", loss->text,
-                findings_date_loss(model, loss).text, findings_name_successor(model, loss).text);
+        struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY, "%s (%s)",
+            loss->text, findings_date_loss(model, loss).text);
         finding->instance = (unsigned)crc64((uint64_t)loss->wall, loss->text, strlen(loss->text));
         finding->since = model->merged_at - (model->merged_wall - loss->wall);
         if (loss->severity != MODEL_BAD)

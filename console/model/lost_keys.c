@@ -212,12 +212,14 @@ struct model_event lost_keys_describe_pending(
         if (had->missing < had->seen.keys || 2 * now.count < then.count)
             loss.severity = MODEL_NEUTRAL;
     }
-    if (had->missing > 0)
-        text_print(loss.text, sizeof loss.text, "shard %s has lost %s of %s%s: %s %s",
-            shard->letter, format_count(&lost, had->missing), format_keys(&all, had->seen.keys),
-            doubt, finding_node_name(model, shard->primary).text,
-            node_id_equal(&had->primary, &primary->id) ? "was restarted without them"
-                                                       : "took over without them");
+    if (had->missing <= 0)
+        return loss;
+    text_print(loss.text, sizeof loss.text, "shard %s has lost %s of %s%s: %s %s", shard->letter,
+        format_count(&lost, had->missing), format_keys(&all, had->seen.keys), doubt,
+        finding_node_name(model, shard->primary).text,
+        node_id_equal(&had->primary, &primary->id) ? "was restarted without them"
+                                                   : "took over without them");
+    lost_keys_name_silent_replica(model, shard->primary, &loss);
     return loss;
 }
 

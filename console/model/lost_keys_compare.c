@@ -537,6 +537,7 @@ static struct model_event lost_keys_describe(
         model->shards[node->shard].letter, format_count(&lost, fate->lost),
         format_keys(&keys, fate->keys), certain ? "" : doubt, finding_node_name(model, index).text,
         lost_keys_describe_cause(model, node, fate).text);
+    lost_keys_name_silent_replica(model, index, &loss);
     return loss;
 }
 

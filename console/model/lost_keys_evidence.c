@@ -104,6 +104,21 @@ struct model_event lost_keys_describe_missed(
     return loss;
 }
 
+static bool lost_keys_is_silent(const struct model *model, int replica)
+{
+    return !finding_has_figures(model->nodes[replica]) || model->nodes[replica]->figures.loading;
+}
+
+void lost_keys_name_silent_replica(const struct model *model, int primary, struct model_event *loss)
+{
+    int replica = model_find_replica(model, primary, lost_keys_is_silent);
+    size_t len = strlen(loss->text);
+    if (replica != MODEL_NOBODY)
+        text_print(loss->text + len, sizeof loss->text - len,
+            ". Replica %s couldn't be checked, so they may be back if it has taken over since",
+            finding_node_name(model, replica).text);
+}
+
 /* Whether the primary that was seen has restarted, and is in sync with this successor although it
  * has loaded no keys, either from a file or in a full sync. */
 static bool lost_keys_has_inherited_refill(

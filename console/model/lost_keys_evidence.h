@@ -27,6 +27,10 @@ int64_t lost_keys_count_missed(const struct model_last_seen *seen, const struct 
 bool lost_keys_has_missed_many(const struct model_last_seen *seen, const struct model_node *node);
 struct model_event lost_keys_describe_missed(
     const struct model *model, int primary, const struct model_last_seen *seen, int64_t wall);
+/* Appends to the report that a replica of this primary may bring the keys back, if one can't be
+ * asked. The report would stay after its takeover. */
+void lost_keys_name_silent_replica(
+    const struct model *model, int primary, struct model_event *loss);
 /* Whether a primary of the node's shard is known to have restarted empty after the sighting, so
  * that all its keys are newer, even if failovers or further restarts have followed. */
 bool lost_keys_has_started_over(

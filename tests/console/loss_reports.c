@@ -495,23 +495,19 @@ Test(loss_reports, a_disconnected_replica_does_not_hide_a_rollback, LONG_TEST)
     }
 }
 
-Test(loss_reports, a_report_names_a_replica_that_has_taken_over_since, LONG_TEST)
+Test(loss_reports, a_report_names_a_replica_that_may_bring_the_keys_back, LONG_TEST)
 {
     cluster = cluster_start(3, 1, "cluster-node-timeout 60000\n");
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
     int port = node_port(cluster->nodes[1]);
     cluster_fill(cluster, "{b}", 300);
     wait_until(20000, node_in_sync(replica, primary));
-    node_expect(replica, "OK", "SAVE");
     slotctl("-p %d check", port);
     node_kill(replica);
     node_kill(primary);
     node_restart(primary);
-    expect_found(port, "keys-lost", "problem", "300 of 300 keys");
-    cr_expect_not(slotctl_printed("has taken over since"), "%s", slotctl_output);
-    node_restart(replica);
     expect_found(port, "keys-lost", "problem",
-        scratch_printf("%d has taken over since, and has 300 keys", node_port(replica)));
+        scratch_printf("Replica %d couldn't be checked", node_port(replica)));
 }
 
 Test(loss_reports, new_keys_do_not_hide_the_loss_of_an_append_only_file, LONG_TEST)
