@@ -358,3 +358,17 @@ bool model_node_is_linked(const struct model_node *node, const struct model_view
 {
     return line->node->connected && !(line->was_disconnected && node->contact == MODEL_PORT_CLOSED);
 }
+
+static bool model_version_is_8_or_later(const char *version, const char *program)
+{
+    size_t len = strlen(program);
+    return strncmp(version, program, len) == 0 && strverscmp(version + len, " 8") >= 0;
+}
+
+bool model_version_clashes(const char *version, const char *other)
+{
+    return (model_version_is_8_or_later(version, "redis") &&
+               model_version_is_8_or_later(other, "valkey")) ||
+           (model_version_is_8_or_later(version, "valkey") &&
+               model_version_is_8_or_later(other, "redis"));
+}

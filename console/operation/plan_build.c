@@ -203,6 +203,30 @@ static bool plan_build_refuse_member(
         where, peer, view->line_count, finding_command(model, node).text, where);
 }
 
+/* A cluster that already has both servers isn't made worse, and may need the node to get rid of one. */
+static bool plan_build_check_program(const struct model *model, int index, struct error *error)
+{
+    const char *version = model->nodes[index]->figures.version;
+    int rival = MODEL_NOBODY;
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (model_version_clashes(version, model->nodes[i]->figures.version))
+            rival = i;
+    if (rival == MODEL_NOBODY)
+        return true;
+    const struct model_node *other = model->nodes[rival];
+    for (size_t i = 0; i < model->node_count && other->view.line_count > 1; i++)
+        if (model->nodes[i]->view.line_count > 1 &&
+            model_version_clashes(other->figures.version, model->nodes[i]->figures.version))
+            return true;
+    return error_set(error,
+        "%s runs %s, and %s runs %s. In a cluster with Redis 8 or later, Valkey corrupts its "
+        "nodes.conf, and can't be restarted. To change servers, copy the data to a new cluster "
+        "with "
+        "slotctl import --follow",
+        finding_node_name(model, index).text, version, finding_node_name(model, rival).text,
+        other->figures.version);
+}
+
 static bool plan_build_check_empty(
     const struct model *model, const struct address *address, struct error *error)
 {
@@ -231,7 +255,8 @@ static bool plan_build_check_empty(
             "it",
             where);
     }
-    return guard_check_address(model, index, error);
+    return plan_build_check_program(model, index, error) &&
+           guard_check_address(model, index, error);
 }
 
 int plan_add_empty(struct plan *plan, const struct model *model, const struct address *address,

@@ -481,6 +481,20 @@ Test(console_peers, an_emptied_node_does_not_follow_a_primary_with_more_database
     expect_done("-p %d --yes reshard --to %d --range 0", port, port);
 }
 
+Test(console_peers, redis_8_and_valkey_are_not_mixed, CASE_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey-8"), 1);
+    cluster = cluster_start(1, 1, "");
+    struct node *redis = cluster_add_node(cluster, node_find_peer("redis"));
+    const char *lines[] = { scratch_printf("add %s", node_address(redis)),
+        scratch_printf("replace %d %s", node_port(cluster->nodes[1]), node_address(redis)),
+        "rolling --to redis true" };
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
+        cr_expect(slotctl("-p %d --dry-run %s", node_port(cluster->nodes[0]), lines[i]) == 1 &&
+                      slotctl_printed("corrupts its nodes.conf"),
+            "%s", slotctl_output);
+}
+
 /* Redis 7.0 prints the score as 0.10000000000000001. */
 Test(console_peers, equal_scores_are_no_conflict, CASE_TEST)
 {
