@@ -622,6 +622,21 @@ static bool lost_keys_is_about(
     return strncmp(loss->text, shard, strlen(shard)) == 0;
 }
 
+/* Whether the cluster bus shows a loss of writes that no other report includes. */
+static bool lost_keys_has_unreported_failover(const struct model *model, int index,
+    const struct model_event *known, unsigned known_count, struct model_event *loss)
+{
+    const struct model_node *node = model->nodes[index];
+    if (!lost_keys_find_announced(model, index, loss) ||
+        lost_keys_is_in_doubt(model, &model->shards[node->shard]))
+        return false;
+    for (unsigned i = 0; i < known_count; i++)
+        if (lost_keys_is_about(model, &known[i], node) &&
+            (known[i].wall >= loss->wall || strcmp(known[i].text, loss->text) == 0))
+            return false;
+    return true;
+}
+
 /* For a shard in which the counts show no loss. A last copy has a finding of its own. */
 static enum lost_keys_result lost_keys_compare_shards(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss)
@@ -665,7 +680,9 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
             lost_keys_describe_overwriting(node));
         return LOST_KEYS_LOST;
     }
-    if (fate.result == LOST_KEYS_NONE && lost_keys_find_stale_claim(model, index, loss))
+    if (fate.result == LOST_KEYS_NONE &&
+        (lost_keys_find_stale_claim(model, index, loss) ||
+            lost_keys_has_unreported_failover(model, index, known, known_count, loss)))
         return LOST_KEYS_LOST;
     if (fate.result == LOST_KEYS_NONE)
         return lost_keys_compare_shards(model, index, known, known_count, loss);

@@ -495,6 +495,30 @@ Test(loss_reports, a_disconnected_replica_does_not_hide_a_rollback, LONG_TEST)
     }
 }
 
+/* slotctl sees neither the later keys nor the failover. */
+Test(loss_reports, the_offset_on_the_bus_shows_writes_that_a_successor_lacks, LONG_TEST)
+{
+    cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "{b}", 300);
+    wait_until(20000, node_in_sync(replica, primary));
+    slotctl("-p %d check", port);
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_expect(replica, "1", "CLIENT KILL TYPE master");
+    cluster_fill(cluster, "{b}later", 300);
+    for (int i = 1; i < cluster->count; i++)
+        wait_until(20000, strstr(node_text(cluster->nodes[i], "CLUSTER SHARDS"),
+                              scratch_printf("%lld", (long long)node_info_number(
+                                                         primary, "master_repl_offset"))) != NULL);
+    node_kill(primary);
+    wait_until(30000, node_has_role(replica, "master"));
+    expect_found(port, "keys-lost", "warning", "took over without at least");
+    slotctl("-p %d check --dismiss", port);
+    slotctl("-p %d check", port);
+    cr_expect_not(slotctl_printed("may have lost"), "%s", slotctl_output);
+}
+
 Test(loss_reports, a_report_names_a_replica_that_may_bring_the_keys_back, LONG_TEST)
 {
     cluster = cluster_start(3, 1, "cluster-node-timeout 60000\n");
