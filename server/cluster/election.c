@@ -149,6 +149,15 @@ static unsigned election_get_rank(const struct cluster *cluster, uint64_t offset
     return rank;
 }
 
+/* Whether the node has announced its offset lately, and since it was last marked as failed. Its FAIL
+ * or PFAIL flag remains until it has answered a PING. */
+static bool election_has_just_heard(const struct cluster *cluster, const struct cluster_node *node)
+{
+    return node->offset_time != 0 &&
+           cluster->now - node->offset_time < cluster->config.node_timeout &&
+           (!node_has(node, NODE_FAIL) || node->offset_time > node->fail_time);
+}
+
 /* Whether this is the best of all replicas that answer, and no newer offset can change that. When a
  * whole cluster restarts, a sibling's FAIL may only be from nodes.conf. */
 static bool election_is_surely_first(
@@ -158,10 +167,11 @@ static bool election_is_surely_first(
     const struct cluster_node *myself = cluster->myself;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        bool may_be_back = node->offset_time == 0 && replication->primary_lost_data;
-        if (may_be_back && node != myself && node_is_primary(node) && node->slot_count == 0 &&
-            node_id_equal(&node->shard_id, &myself->shard_id))
-            return false; /* a former primary, which may be loading its files */
+        bool may_be_back = (node->offset_time == 0 && replication->primary_lost_data) ||
+                           (node->offset > offset && election_has_just_heard(cluster, node));
+        if (may_be_back && node != myself && node != myself->primary && node_is_primary(node) &&
+            node->slot_count == 0 && node_id_equal(&node->shard_id, &myself->shard_id))
+            return false; /* a former primary, which may be loading its files, or about to follow */
         if (!election_is_sibling(cluster, node) ||
             (node_has(node, NODE_FAIL | NODE_PFAIL) && !may_be_back))
             continue;

@@ -1,4 +1,4 @@
-/* The offset by which a node is ranked after it has missed a failover. */
+/* The rank of a replica after it has missed a failover, and beside a sibling that has returned. */
 #include "tests/support/lone_node.h"
 #include <criterion/criterion.h>
 
@@ -73,4 +73,36 @@ Test(election, writes_from_an_earlier_epoch_do_not)
 Test(election, a_node_that_has_followed_the_successor_keeps_its_offset)
 {
     cr_expect_eq(offset_beside_sibling(SUCCESSOR_EPOCH, false), OWN_OFFSET);
+}
+
+static struct cluster_replication replicate_emptied_primary(void *context)
+{
+    return (struct cluster_replication){
+        .offset = *(const uint64_t *)context, .age = 1, .has_data = true, .primary_lost_data = true
+    };
+}
+
+/* The sibling has just restarted. It has sent its offset, but hasn't answered a PING yet. */
+static bool starts_early_beside_returned_sibling(uint64_t own_offset)
+{
+    struct cluster *cluster =
+        lone_node_create(ME " 10.0.0.1:1@2 myself,slave " SUCCESSOR " 0 0 6 connected\n" //
+            SUCCESSOR " 10.0.0.2:1@2 master - 0 0 6 connected 0-16383\n"                 //
+            SIBLING " 10.0.0.3:1@2 slave,fail " SUCCESSOR " 0 0 6 connected\n"
+                            "vars currentEpoch 6 lastVoteEpoch 0\n",
+            2000, NOW - 1);
+    cluster->host.replication = replicate_emptied_primary;
+    cluster->host.context = &own_offset;
+    deliver_ping(cluster, SIBLING, SUCCESSOR, 0);
+    for (int ms = 0; ms <= 400; ms += 100)
+        cluster_tick(cluster, NOW + ms);
+    bool has_started = cluster->election.requested;
+    cluster_free(cluster);
+    return has_started;
+}
+
+Test(election, a_better_sibling_counts_although_it_is_still_marked_as_failed)
+{
+    cr_expect_not(starts_early_beside_returned_sibling(SIBLING_OFFSET - 100));
+    cr_expect(starts_early_beside_returned_sibling(SIBLING_OFFSET + 100));
 }
