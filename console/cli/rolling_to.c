@@ -158,12 +158,16 @@ int rolling_to_check_nodes(struct cli *cli, struct cli_nodes *nodes, const char 
             return cli_fail(cli, CLI_PROBLEM,
                 "%s has keys in databases other than 0, which a Redis cluster doesn't support",
                 finding_node_name(cli->model, i).text);
-    for (int i = 0; i < (int)cli->model->node_count && strcmp(program, "redis") == 0; i++)
-        if (model_version_clashes("redis 8", cli->model->nodes[i]->figures.version))
+    char version[MODEL_VERSION_MAX];
+    snprintf(version, sizeof version, "%s 8", program);
+    for (int i = 0; i < (int)cli->model->node_count; i++)
+        if (model_version_clashes(version, cli->model->nodes[i]->figures.version))
             return cli_fail(cli, CLI_PROBLEM,
-                "%s runs %s, which corrupts its nodes.conf in a cluster with Redis 8 or later, and "
-                "then can't be restarted. Copy the data to a new cluster with slotctl import "
-                "--follow. If the new program is Redis 7, run rolling without --to",
+                "%s runs %s. In a cluster with Redis 8 or later, Valkey corrupts its nodes.conf, "
+                "and "
+                "can't be restarted. Copy the data to a new cluster with slotctl import --follow. "
+                "If "
+                "the new program is older than version 8, run rolling without --to",
                 finding_node_name(cli->model, i).text, cli->model->nodes[i]->figures.version);
     for (size_t i = 0; i < nodes->count && code == CLI_DONE; i++)
         code = rolling_to_check_node(cli, &nodes->items[i], program);

@@ -343,7 +343,7 @@ Test(console_rolling_to, redis_8_is_replaced_and_returns, LONG_TEST)
     expect_refusal("has vector sets, such as the key \"vectors\"");
     node_expect(owner, "1", "DEL vectors");
     cr_expect_eq(slotctl("-p %d --yes rolling --to valkey false", port), 1);
-    cr_expect(slotctl_printed("version 12, which valkey rejects"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("Valkey corrupts its nodes.conf"), "%s", slotctl_output);
     replace_and_return("redis", NULL);
 }
 
