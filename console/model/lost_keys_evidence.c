@@ -6,7 +6,6 @@
 #include "console/model/lost_keys.h"
 #include "console/model/recovery.h"
 #include "console/model/shards.h"
-#include "console/model/takeover.h"
 #include <string.h>
 #include <sys/param.h>
 
@@ -93,8 +92,8 @@ bool lost_keys_has_missed_many(const struct model_last_seen *seen, const struct 
 }
 
 /* The writes may have been harmless, such as the deletion of expired keys. */
-static struct model_event lost_keys_describe_bytes(
-    const struct model *model, int primary, int64_t bytes, int64_t wall)
+struct model_event lost_keys_describe_missed(
+    const struct model *model, int primary, const struct model_last_seen *seen, int64_t wall)
 {
     const struct model_node *node = model->nodes[primary];
     struct model_event loss = lost_keys_event(&node->id, wall, false);
@@ -102,36 +101,26 @@ static struct model_event lost_keys_describe_bytes(
     text_print(loss.text, sizeof loss.text,
         "shard %s may have lost keys or newer values: %s took over without at least %s of writes",
         model->shards[node->shard].letter, finding_node_name(model, primary).text,
-        format_bytes(&size, bytes));
+        format_bytes(&size, lost_keys_count_missed(seen, node)));
     return loss;
 }
 
-struct model_event lost_keys_describe_missed(
-    const struct model *model, int primary, const struct model_last_seen *seen, int64_t wall)
-{
-    return lost_keys_describe_bytes(
-        model, primary, lost_keys_count_missed(seen, model->nodes[primary]), wall);
-}
-
-/* The announcement has no replication ID. So it counts only if the failed node was last seen with
- * the history that the successor has continued. */
-bool lost_keys_find_announced(const struct model *model, int primary, struct model_event *loss)
+/* The announcement has no replication ID, so it counts only if the successor has continued the
+ * history that was seen. It is read once, and is outdated if the node has answered since. */
+bool lost_keys_find_announced(const struct model *model, int primary,
+    const struct model_last_seen *seen, struct model_event *loss)
 {
     const struct model_node *node = model->nodes[primary];
-    if (node->slot_count == 0 || node->shard < 0 || !finding_has_figures(node))
-        return false;
-    struct recovery_branch branch = recovery_find_branch(node);
-    for (size_t i = 0; i < model->node_count && branch.offset > 0; i++) {
+    for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *former = model->nodes[i];
-        int64_t bytes = model_shards_offset(model, &former->id) + 1 - branch.offset;
-        if (former->shard == node->shard && !former->replica && former->slot_count == 0 &&
-            model_node_is_lost(former) && strcmp(former->last_seen.replid, branch.replid) == 0 &&
-            bytes > MODEL_KEY_BYTES * MAX(FEW, node->figures.keys / FEW_OF) &&
-            !heartbeat_may_explain(bytes)) {
-            *loss = lost_keys_describe_bytes(
-                model, primary, bytes, model->merged_wall - takeover_lost_for(model, former));
-            return true;
-        }
+        if (seen != &former->last_seen || former->figures_at != 0 || !model_node_is_lost(former))
+            continue;
+        struct model_last_seen announced = *seen;
+        announced.offset = model_shards_offset(model, &former->id);
+        if (!lost_keys_has_missed_many(&announced, node))
+            return false;
+        *loss = lost_keys_describe_missed(model, primary, &announced, model->merged_wall);
+        return true;
     }
     return false;
 }
