@@ -217,7 +217,7 @@ static bool cli_options_help(struct cli_options *options, const char *value, str
 }
 
 const struct cli_option cli_global_options[] = {
-    { "-h", "HOST", "seed nodes, as HOST[:PORT],...; the first that answers is used",
+    { "-h", "HOST", "seed nodes, as HOST[:PORT],...; the first member to answer is used",
         .take = cli_options_host, .setting = "nodes" },
     { "-p", "PORT", "port for hosts that are given without one (default 6379)",
         .take = cli_options_port },

@@ -369,9 +369,9 @@ const struct cli_command up_command = {
         "still has its keys. If any replica is already running and has keys, the primary is "
         "started only if it has an append-only file. Unless the nodes were stopped cleanly with "
         "slotctl down, the command then checks for lost keys, as slotctl check does, and compares "
-        "the number of keys without an expiry on each replica that was already running. Otherwise, "
-        "the loss of less "
-        "than half of a shard's keys can go unnoticed, and so can older values.\n"
+        "the number of keys without an expiry on each replica that was already running. Apart "
+        "from that comparison, it can miss older values, and the loss of less than half of a "
+        "shard's keys.\n"
         "With --tls, the nodes of a new directory accept only TLS. A CA and certificates for the "
         "nodes and for clients are created in DIR/tls; later, up and down find them there.",
     .options = { [UP_DIR] = { "--dir", "DIR", "directory for the nodes' files" },

@@ -306,10 +306,8 @@ static void findings_find_alone(
         } else if (node->figures.keys == 0) {
             finding_advise(finding,
                 "if it has been in a cluster and has lost its nodes.conf, run slotctl -h OTHER "
-                "check "
-                "on another member. Otherwise, create a cluster with slotctl create, or add the "
-                "node "
-                "to one: slotctl -h OTHER add %s:%u",
+                "check on another member. Otherwise, create a cluster with slotctl create, or add "
+                "the node to one: slotctl -h OTHER add %s:%u",
                 node->address.ip, node->address.port);
         }
         for (size_t f = 0; f < findings->total && model->node_count == 1; f++)

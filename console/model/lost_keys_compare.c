@@ -675,8 +675,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
         *loss = lost_keys_event(&node->id, model->merged_wall, true);
         text_print(loss->text, sizeof loss->text,
             "shard %s has lost the keys of database %u, unless they had been deleted: its primary "
-            "%s "
-            "has no such database%s",
+            "%s has no such database%s",
             model->shards[node->shard].letter, database, finding_node_name(model, index).text,
             lost_keys_describe_overwriting(node));
         return LOST_KEYS_LOST;

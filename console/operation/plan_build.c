@@ -221,8 +221,7 @@ static bool plan_build_check_program(const struct model *model, int index, struc
     return error_set(error,
         "%s runs %s, and %s runs %s. In a cluster with Redis 8 or later, Valkey corrupts its "
         "nodes.conf, and can't be restarted. To change servers, copy the data to a new cluster "
-        "with "
-        "slotctl import --follow",
+        "with slotctl import --follow",
         finding_node_name(model, index).text, version, finding_node_name(model, rival).text,
         other->figures.version);
 }

@@ -397,9 +397,8 @@ static bool plan_rejoin_check_unmet(const struct rejoin *rejoin)
            !slot_set_is_empty(&rejoin->taken) ||
            error_set(rejoin->error,
                "%s has already joined a cluster, so it can't take over the slots of %s. Run "
-               "CLUSTER "
-               "RESET HARD on it, and repeat this command through another node. Then run slotctl "
-               "remove %.8s to remove the ID that it has now",
+               "CLUSTER RESET HARD on it, and repeat this command through another node. Then run "
+               "slotctl remove %.8s to remove the ID that it has now",
                name.text, finding_node_name(rejoin->model, rejoin->old).text,
                rejoin->model->nodes[rejoin->node]->id.text);
 }
