@@ -158,6 +158,15 @@ static bool election_has_just_heard(const struct cluster *cluster, const struct 
            (!node_has(node, NODE_FAIL) || node->offset_time > node->fail_time);
 }
 
+/* Such a node may be loading its files, or be about to become a sibling. */
+static bool election_is_former_primary(
+    const struct cluster *cluster, const struct cluster_node *node)
+{
+    const struct cluster_node *myself = cluster->myself;
+    return node != myself->primary && node_is_primary(node) && node->slot_count == 0 &&
+           node_id_equal(&node->shard_id, &myself->shard_id);
+}
+
 /* Whether this is the best of all replicas that answer, and no newer offset can change that. When a
  * whole cluster restarts, a sibling's FAIL may only be from nodes.conf. */
 static bool election_is_surely_first(
@@ -169,9 +178,8 @@ static bool election_is_surely_first(
         const struct cluster_node *node = cluster->nodes.items[i];
         bool may_be_back = (node->offset_time == 0 && replication->primary_lost_data) ||
                            (node->offset > offset && election_has_just_heard(cluster, node));
-        if (may_be_back && node != myself && node != myself->primary && node_is_primary(node) &&
-            node->slot_count == 0 && node_id_equal(&node->shard_id, &myself->shard_id))
-            return false; /* a former primary, which may be loading its files, or about to follow */
+        if (may_be_back && election_is_former_primary(cluster, node))
+            return false;
         if (!election_is_sibling(cluster, node) ||
             (node_has(node, NODE_FAIL | NODE_PFAIL) && !may_be_back))
             continue;
@@ -304,6 +312,16 @@ static void election_update_rank(struct cluster *cluster, uint64_t offset)
         (long long)(election->start_time - cluster->now));
 }
 
+/* A Redis or Valkey primary that has lost its data would serve clients during any wait. */
+static bool election_is_urgent(
+    const struct cluster *cluster, const struct cluster_replication *replication)
+{
+    return election_is_manual(cluster) ||
+           (replication->primary_lost_data &&
+               link_get_peer(cluster->myself->primary) == LINK_PEER_OTHER);
+}
+
+/* After its own start, this node may not even know all its siblings. */
 static bool election_may_start_early(
     struct cluster *cluster, const struct cluster_replication *replication)
 {
@@ -311,7 +329,8 @@ static bool election_may_start_early(
     const struct cluster_node *primary = cluster->myself->primary;
     int64_t since = replication->primary_lost_data ? election->scheduled : primary->fail_time;
     if ((!primary->refusals.crashed && !replication->primary_lost_data) ||
-        cluster->manual_failover.deadline != 0)
+        cluster->manual_failover.deadline != 0 ||
+        (replication->age < 0 && !election_is_urgent(cluster, replication)))
         return false;
     if (election->fast_start_time == 0)
         election->fast_start_time =
@@ -332,13 +351,17 @@ static bool election_awaits_stream(
            cluster->now - cluster->election.start_time < cluster->config.node_timeout;
 }
 
-static bool election_awaits_sibling(const struct cluster *cluster)
+static bool election_awaits_sibling(
+    const struct cluster *cluster, const struct cluster_replication *replication)
 {
     if (election_is_manual(cluster) || cluster->now - cluster->election.scheduled >= SILENT_DELAY)
         return false;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
-        if (election_is_sibling(cluster, node) && node->offset_time == 0 && link_is_up(node))
+        bool may_have_data =
+            election_is_sibling(cluster, node) || (election_is_former_primary(cluster, node) &&
+                                                      !election_is_urgent(cluster, replication));
+        if (may_have_data && node->offset_time == 0 && link_is_up(node))
             return true;
     }
     return false;
@@ -400,15 +423,6 @@ static void election_note_loading_siblings(struct cluster *cluster)
                  election_is_loading(cluster, cluster->nodes.items[i]);
     cluster->revision += found != cluster->has_loading_sibling;
     cluster->has_loading_sibling = found;
-}
-
-/* A Redis or Valkey primary that has lost its data would serve clients during any wait. */
-static bool election_is_urgent(
-    const struct cluster *cluster, const struct cluster_replication *replication)
-{
-    return election_is_manual(cluster) ||
-           (replication->primary_lost_data &&
-               link_get_peer(cluster->myself->primary) == LINK_PEER_OTHER);
 }
 
 static bool election_is_primary_silent(const struct cluster *cluster)
@@ -776,7 +790,7 @@ void election_check(struct cluster *cluster)
         election_log_reason(cluster, "Waiting for another replica that has at least as much data.");
     else if (awaits_newer)
         election_log_reason(cluster, awaits_newer);
-    else if (election_awaits_sibling(cluster))
+    else if (election_awaits_sibling(cluster, &replication))
         election_log_reason(cluster, "Waiting for the offset of another replica.");
     else if (!election_awaits_stream(cluster, &replication) &&
              (cluster->now >= election->start_time ||

@@ -1,6 +1,7 @@
-/* The rank of a replica after it has missed a failover, and beside a sibling that has returned. */
+/* The rank and the delay of a replica after it has missed a failover, or after a restart. */
 #include "tests/support/lone_node.h"
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #define ME "1111111111111111111111111111111111111111"
 #define SUCCESSOR "2222222222222222222222222222222222222222"
@@ -75,34 +76,73 @@ Test(election, a_node_that_has_followed_the_successor_keeps_its_offset)
     cr_expect_eq(offset_beside_sibling(SUCCESSOR_EPOCH, false), OWN_OFFSET);
 }
 
-static struct cluster_replication replicate_emptied_primary(void *context)
+static struct cluster_replication report_replication(void *context)
 {
-    return (struct cluster_replication){
-        .offset = *(const uint64_t *)context, .age = 1, .has_data = true, .primary_lost_data = true
-    };
+    return *(const struct cluster_replication *)context;
+}
+
+/* A replica whose primary has lost its data. sibling: that node's line in nodes.conf after its
+ * address. The caller frees the cluster. */
+static struct cluster *create_with_emptied_primary(
+    const char *sibling, struct cluster_replication *replication)
+{
+    char text[600];
+    snprintf(text, sizeof text,
+        ME " 10.0.0.1:1@2,,shard-id=" ME " myself,slave " SUCCESSOR " 0 0 6 connected\n" //
+        SUCCESSOR " 10.0.0.2:1@2,,shard-id=" ME " master - 0 0 6 connected 0-16383\n"    //
+        SIBLING " 10.0.0.3:1@2,,shard-id=%s\nvars currentEpoch 6 lastVoteEpoch 0\n",
+        sibling);
+    struct cluster *cluster = lone_node_create(text, 5000, NOW - 1);
+    replication->has_data = replication->primary_lost_data = true;
+    cluster->host.replication = report_replication;
+    cluster->host.context = replication;
+    return cluster;
+}
+
+/* After how many ms the node asks for votes. Its connections succeed, but nobody answers. Frees the
+ * cluster. */
+static int time_election(struct cluster *cluster)
+{
+    struct cluster_effect effect;
+    int ms = 0;
+    for (; ms < 5000; ms += 50) {
+        cluster_tick(cluster, NOW + ms);
+        if (cluster->election.requested)
+            break;
+        while (cluster_next_effect(cluster, &effect))
+            if (effect.kind == CLUSTER_EFFECT_CONNECT)
+                cluster_link_connected(cluster, effect.link, NOW + ms);
+    }
+    cluster_free(cluster);
+    return ms;
 }
 
 /* The sibling has just restarted. It has sent its offset, but hasn't answered a PING yet. */
-static bool starts_early_beside_returned_sibling(uint64_t own_offset)
-{
-    struct cluster *cluster =
-        lone_node_create(ME " 10.0.0.1:1@2 myself,slave " SUCCESSOR " 0 0 6 connected\n" //
-            SUCCESSOR " 10.0.0.2:1@2 master - 0 0 6 connected 0-16383\n"                 //
-            SIBLING " 10.0.0.3:1@2 slave,fail " SUCCESSOR " 0 0 6 connected\n"
-                            "vars currentEpoch 6 lastVoteEpoch 0\n",
-            2000, NOW - 1);
-    cluster->host.replication = replicate_emptied_primary;
-    cluster->host.context = &own_offset;
-    deliver_ping(cluster, SIBLING, SUCCESSOR, 0);
-    for (int ms = 0; ms <= 400; ms += 100)
-        cluster_tick(cluster, NOW + ms);
-    bool has_started = cluster->election.requested;
-    cluster_free(cluster);
-    return has_started;
-}
-
 Test(election, a_better_sibling_counts_although_it_is_still_marked_as_failed)
 {
-    cr_expect_not(starts_early_beside_returned_sibling(SIBLING_OFFSET - 100));
-    cr_expect(starts_early_beside_returned_sibling(SIBLING_OFFSET + 100));
+    for (int lead = -100; lead <= 100; lead += 200) {
+        struct cluster_replication own = { .offset = (uint64_t)(SIBLING_OFFSET + lead), .age = 1 };
+        struct cluster *cluster =
+            create_with_emptied_primary(ME " slave,fail " SUCCESSOR " 0 0 6 connected", &own);
+        deliver_ping(cluster, SIBLING, SUCCESSOR, 0);
+        cr_expect_eq(time_election(cluster) < 500, lead > 0);
+    }
+}
+
+/* A node of another shard may have become a sibling while this one was down. */
+Test(election, a_replica_that_has_just_started_never_starts_early)
+{
+    for (int age = -1; age <= 1; age += 2) {
+        struct cluster_replication own = { .offset = OWN_OFFSET, .age = age };
+        struct cluster *cluster =
+            create_with_emptied_primary(SIBLING " master - 0 0 4 connected", &own);
+        cr_expect_eq(time_election(cluster) < 500, age > 0);
+    }
+}
+
+Test(election, a_silent_former_primary_is_awaited_like_a_sibling)
+{
+    struct cluster_replication own = { .offset = OWN_OFFSET, .age = -1 };
+    cr_expect_geq(
+        time_election(create_with_emptied_primary(ME " master - 0 0 4 connected", &own)), 1500);
 }
