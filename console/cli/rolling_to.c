@@ -165,7 +165,7 @@ int rolling_to_check_nodes(struct cli *cli, struct cli_nodes *nodes, const char 
             return cli_fail(cli, CLI_PROBLEM,
                 "%s runs %s. In a cluster with Redis 8 or later, Valkey corrupts its nodes.conf, "
                 "and can't be restarted. Copy the data to a new cluster with slotctl import "
-                "--follow. If the new program is older than version 8, run rolling without --to",
+                "--follow instead",
                 finding_node_name(cli->model, i).text, cli->model->nodes[i]->figures.version);
     for (size_t i = 0; i < nodes->count && code == CLI_DONE; i++)
         code = rolling_to_check_node(cli, &nodes->items[i], program);
