@@ -627,10 +627,10 @@ static bool lost_keys_has_unreported_failover(const struct model *model, int ind
     const struct model_event *known, unsigned known_count, struct model_event *loss)
 {
     const struct model_node *node = model->nodes[index];
-    if (node->shard < 0 || !lost_keys_has_answered(node))
+    if (node->shard < 0 || node->slot_count == 0 || !lost_keys_has_answered(node))
         return false;
-    const struct model_last_seen *seen = lost_keys_find_sets(model, node).seen[0];
-    if (!lost_keys_find_announced(model, index, seen, loss))
+    const struct model_last_seen *seen = lost_keys_find_announced(model, index, loss);
+    if (seen == NULL)
         return false;
     for (unsigned i = 0; i < known_count; i++)
         if (known[i].wall > seen->wall && lost_keys_is_about(model, &known[i], node))

@@ -106,23 +106,25 @@ struct model_event lost_keys_describe_missed(
 }
 
 /* The announcement has no replication ID, so it counts only if the successor has continued the
- * history that was seen. It is read once, and is outdated if the node has answered since. */
-bool lost_keys_find_announced(const struct model *model, int primary,
-    const struct model_last_seen *seen, struct model_event *loss)
+ * history that was seen. It is read once, and is outdated if the node has answered since. A node
+ * that has become a replica has announced the successor's offset. */
+const struct model_last_seen *lost_keys_find_announced(
+    const struct model *model, int primary, struct model_event *loss)
 {
     const struct model_node *node = model->nodes[primary];
+    if (strcmp(node->last_seen.replid, node->figures.replid) == 0)
+        return NULL;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *former = model->nodes[i];
-        if (seen != &former->last_seen || former->figures_at != 0 || !model_node_is_lost(former))
-            continue;
-        struct model_last_seen announced = *seen;
+        struct model_last_seen announced = former->last_seen;
         announced.offset = model_shards_offset(model, &former->id);
-        if (!lost_keys_has_missed_many(&announced, node))
-            return false;
-        *loss = lost_keys_describe_missed(model, primary, &announced, model->merged_wall);
-        return true;
+        if (announced.slots > 0 && !former->replica && former->figures_at == 0 &&
+            model_node_is_lost(former) && lost_keys_has_missed_many(&announced, node)) {
+            *loss = lost_keys_describe_missed(model, primary, &announced, model->merged_wall);
+            return &former->last_seen;
+        }
     }
-    return false;
+    return NULL;
 }
 
 static bool lost_keys_is_silent(const struct model *model, int replica)

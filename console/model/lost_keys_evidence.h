@@ -27,10 +27,10 @@ int64_t lost_keys_count_missed(const struct model_last_seen *seen, const struct 
 bool lost_keys_has_missed_many(const struct model_last_seen *seen, const struct model_node *node);
 struct model_event lost_keys_describe_missed(
     const struct model *model, int primary, const struct model_last_seen *seen, int64_t wall);
-/* Sets *loss if the primary that was seen has failed, and had announced a far higher offset on the
- * cluster bus than this successor has reached. `seen` may be NULL. */
-bool lost_keys_find_announced(const struct model *model, int primary,
-    const struct model_last_seen *seen, struct model_event *loss);
+/* Sets *loss if this successor is seen for the first time, and its failed predecessor had announced
+ * a far higher offset on the cluster bus. Returns last_seen of that node, or NULL. */
+const struct model_last_seen *lost_keys_find_announced(
+    const struct model *model, int primary, struct model_event *loss);
 /* Appends to the report that a replica of this primary may bring the keys back, if one can't be
  * asked. The report would stay after its takeover. */
 void lost_keys_name_silent_replica(

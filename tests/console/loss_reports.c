@@ -495,10 +495,10 @@ Test(loss_reports, a_disconnected_replica_does_not_hide_a_rollback, LONG_TEST)
     }
 }
 
-/* slotctl sees neither the later keys nor the failover. */
+/* slotctl doesn't see the later keys. */
 Test(loss_reports, the_offset_on_the_bus_shows_writes_that_a_successor_lacks, LONG_TEST)
 {
-    cluster = cluster_start(3, 1, "cluster-replica-validity-factor 0\n");
+    cluster = cluster_start(3, 1, "cluster-replica-no-failover yes\n");
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
     int port = node_port(cluster->nodes[1]);
     cluster_fill(cluster, "{b}", 300);
@@ -512,10 +512,31 @@ Test(loss_reports, the_offset_on_the_bus_shows_writes_that_a_successor_lacks, LO
                               scratch_printf("%lld", (long long)node_info_number(
                                                          primary, "master_repl_offset"))) != NULL);
     node_kill(primary);
-    wait_until(30000, node_has_role(replica, "master"));
+    slotctl("-p %d check --dismiss", port);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(30000, cluster_sees(cluster->nodes[1], replica, "master"));
     expect_found(port, "keys-lost", "warning", "took over without at least");
     slotctl("-p %d check --dismiss", port);
     slotctl("-p %d check", port);
+    cr_expect_not(slotctl_printed("may have lost"), "%s", slotctl_output);
+}
+
+Test(loss_reports, the_offset_of_a_former_primary_as_a_replica_shows_no_loss, CASE_TEST)
+{
+    cluster = cluster_start(3, 1, "");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "{b}", 300);
+    wait_until(20000, node_in_sync(replica, primary));
+    slotctl("-p %d check", port);
+    node_expect(replica, "OK", "CLUSTER FAILOVER");
+    wait_until(30000, node_has_role(replica, "master") && node_in_sync(primary, replica));
+    node_expect(replica, "100001", "SETRANGE {b}long 100000 x");
+    wait_until(20000, node_in_sync(primary, replica));
+    node_expect(primary, "OK", "CLUSTER MEET 127.0.0.1 %d", port); /* announces the offset */
+    wait_until(20000, strstr(node_text(primary, "CLUSTER NODES"), "handshake") == NULL);
+    node_kill(primary);
+    expect_found(port, "node-down", "warning", "is down");
     cr_expect_not(slotctl_printed("may have lost"), "%s", slotctl_output);
 }
 
