@@ -8,6 +8,7 @@
 #include "console/cli/wait.h"
 #include "console/client/client.h"
 #include "console/client/shell_words.h"
+#include "console/operation/last_seen.h"
 #include "console/operation/local_copy.h"
 #include <fcntl.h>
 #include <stdio.h>
@@ -277,6 +278,7 @@ static int up_wait_for_cluster(struct up *up)
 static int up_start(struct up *up)
 {
     struct cli *cli = up->cli;
+    int64_t begun = client_wall_clock(); /* the first poll may already find a loss */
     int code = up_check_restarts(up);
     if (code != CLI_DONE)
         return code;
@@ -289,7 +291,6 @@ static int up_start(struct up *up)
             (long long)up->replicas, up->replicas == 1 ? "" : "s");
         return CLI_DONE;
     }
-    int64_t begun = client_wall_clock();
     bool may_lose = up->stopped > 0 && !local_copy_is_needless(up->dir);
     if ((may_lose && up_copy_files(up) != CLI_DONE) || !up_start_nodes(up))
         return CLI_PROBLEM;
@@ -300,7 +301,10 @@ static int up_start(struct up *up)
         return up_create_cluster(up);
     unlink(up->creating);
     code = up_wait_for_cluster(up);
-    return may_lose && code != CLI_NO_CONNECTION ? up_check_losses(up, begun, code) : code;
+    if (code == CLI_NO_CONNECTION)
+        return code;
+    last_seen_update(cli->model, true); /* so that possible losses count, too */
+    return may_lose ? up_check_losses(up, begun, code) : code;
 }
 
 /* After a failure: adds to the error how to stop the nodes that were started. */

@@ -268,8 +268,7 @@ int up_check_losses(struct up *up, int64_t since, int code)
     char state[sizeof cli->error] = "the cluster is up", why[sizeof cli->error];
     if (code != CLI_DONE)
         memcpy(state, cli->error, sizeof state);
-    last_seen_update(cli->model, true); /* so that possible losses count, too */
-    cli_remember_losses(cli);           /* waits for the losses that any command would find */
+    cli_remember_losses(cli); /* waits for the losses that any command would find */
     up_compare_replicas(up, since);
     if (cli_check_losses(cli, since) == CLI_DONE)
         return code == CLI_DONE ? code : cli_fail(cli, code, "%s", state);

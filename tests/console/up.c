@@ -433,6 +433,21 @@ Test(console_up, keys_that_a_running_replica_has_only_in_memory_are_saved_and_mi
     cr_expect_eq(client_integer(client_open(port), "DBSIZE"), KEYS + KEYS / 2);
 }
 
+Test(console_up, up_reports_a_loss_that_it_finds_before_the_start, LONG_TEST)
+{
+    int port = start_with_keys();
+    struct client *primary = client_open(port), *replica = client_open(port + 3);
+    client_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    client_expect(replica, "1", "CLIENT KILL TYPE master");
+    for (int i = KEYS; i < 3 * KEYS; i++)
+        client_expect(primary, "OK", "SET {b}%d value", i);
+    slotctl("-p %d check", port);
+    crash_first_primary(port);
+    client_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    cr_expect(
+        slotctl("up --dir nodes") == 1 && slotctl_printed("600 of 900 keys"), "%s", slotctl_output);
+}
+
 Test(console_up, up_knows_that_config_set_has_disabled_the_append_only_file, LONG_TEST)
 {
     int port = start_with_keys();
