@@ -380,13 +380,27 @@ static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
     return CLI_NOT_CONFIRMED;
 }
 
-/* The advice after a crash relies on what each node was last seen to save. */
+static bool config_has_no_first_rewrite(void *context)
+{
+    const struct model *model = context;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (finding_has_figures(model->nodes[i]) &&
+            model->nodes[i]->figures.aof == MODEL_AOF_INCOMPLETE)
+            return false;
+    return true;
+}
+
+/* The advice after a crash relies on what each node was last seen to save. A new append-only file
+ * counts only once it is complete. */
 static void config_remember_persistence(struct cli *cli)
 {
+    enum { REWRITE_MS = 2000 };
     struct error error;
     model_poll_ask_settings(cli->model);
-    if (model_poll_refresh(cli->model, &error))
-        last_seen_update(cli->model, false);
+    if (!model_poll_refresh(cli->model, &error))
+        return;
+    client_run_until(cli->client, config_has_no_first_rewrite, cli->model, REWRITE_MS);
+    last_seen_update(cli->model, false);
 }
 
 static int config_change_run(struct cli *cli, const struct cli_nodes *nodes,
