@@ -106,8 +106,8 @@ struct model_event lost_keys_describe_missed(
 }
 
 /* The announcement has no replication ID, so it counts only if the successor has continued the
- * history that was seen. It is read once, and is outdated if the node has answered since. A node
- * that has become a replica has announced the successor's offset. */
+ * history that was seen. It is read once, and is outdated if the node has answered since. An offset
+ * that the successor has reached since may be one that the node had as its replica. */
 const struct model_last_seen *lost_keys_find_announced(
     const struct model *model, int primary, struct model_event *loss)
 {
@@ -118,8 +118,9 @@ const struct model_last_seen *lost_keys_find_announced(
         const struct model_node *former = model->nodes[i];
         struct model_last_seen announced = former->last_seen;
         announced.offset = model_shards_offset(model, &former->id);
-        if (announced.slots > 0 && !former->replica && former->figures_at == 0 &&
-            model_node_is_lost(former) && lost_keys_has_missed_many(&announced, node)) {
+        if (announced.slots > 0 && announced.offset > node->figures.offset && !former->replica &&
+            former->figures_at == 0 && model_node_is_lost(former) &&
+            lost_keys_has_missed_many(&announced, node)) {
             *loss = lost_keys_describe_missed(model, primary, &announced, model->merged_wall);
             return &former->last_seen;
         }

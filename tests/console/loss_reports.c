@@ -531,11 +531,14 @@ Test(loss_reports, the_offset_of_a_former_primary_as_a_replica_shows_no_loss, CA
     slotctl("-p %d check", port);
     node_expect(replica, "OK", "CLUSTER FAILOVER");
     wait_until(30000, node_has_role(replica, "master") && node_in_sync(primary, replica));
-    node_expect(replica, "100001", "SETRANGE {b}long 100000 x");
+    cluster_fill(cluster, "{b}later", 300);
     wait_until(20000, node_in_sync(primary, replica));
-    node_expect(primary, "OK", "CLUSTER MEET 127.0.0.1 %d", port); /* announces the offset */
-    wait_until(20000, strstr(node_text(primary, "CLUSTER NODES"), "handshake") == NULL);
+    node_expect(primary, "OK", "CLUSTER RESET");
+    wait_until(20000, cluster_sees(cluster->nodes[1], primary, "master") &&
+                          cluster_sees(cluster->nodes[2], primary, "master") &&
+                          cluster_sees(replica, primary, "master"));
     node_kill(primary);
+    node_expect(replica, "OK", "SET {b}long %s", scratch_printf("%0100000d", 0));
     expect_found(port, "node-down", "warning", "is down");
     cr_expect_not(slotctl_printed("may have lost"), "%s", slotctl_output);
 }
