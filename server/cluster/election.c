@@ -46,7 +46,8 @@
  * a better rank does. That sibling may be cut off from the voters, so while a majority is
  * reachable, the wait is limited to the duration of one election for each better sibling.
  * Meanwhile, the replica keeps a restarted primary from serving clients. A primary that runs Redis
- * or Valkey can't be held back, so there is no such wait if it has lost its data.
+ * or Valkey can't be held back. If it has lost its data, the wait therefore lasts only until
+ * voters that have just started are sure to answer.
  *
  * A replica first applies all writes of its primary that it has received. If that is a snapshot, it
  * announces the snapshot's offset while it loads, so that nodes with less data wait until it is
@@ -329,8 +330,7 @@ static bool election_may_start_early(
     const struct cluster_node *primary = cluster->myself->primary;
     int64_t since = replication->primary_lost_data ? election->scheduled : primary->fail_time;
     if ((!primary->refusals.crashed && !replication->primary_lost_data) ||
-        cluster->manual_failover.deadline != 0 ||
-        (replication->age < 0 && !election_is_urgent(cluster, replication)))
+        cluster->manual_failover.deadline != 0 || replication->age < 0)
         return false;
     if (election->fast_start_time == 0)
         election->fast_start_time =
@@ -506,8 +506,11 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
 {
     struct election_wait *wait = &cluster->election.wait;
     struct election_rivals rivals = election_find_rivals(cluster, replication);
-    if (election_is_urgent(cluster, replication))
-        return false;
+    if (election_is_urgent(cluster, replication)) {
+        if (election_is_manual(cluster) || rivals.asking == NULL)
+            return false;
+        rivals.patience = LATE_VOTES;
+    }
     if (rivals.asking == NULL)
         return wait->until != 0 &&
                cluster->now - wait->until < (int64_t)rivals.next * DELAY_OF_RANK;

@@ -71,6 +71,17 @@ struct message_gossip *gossip_choose_entries(
         entries[chosen++].flags = (uint16_t)lease_opinion(cluster, to);
         wanted++;
     }
+    /* A replica that returns after an outage may not know the siblings that it must rank itself
+     * against, and these may start a moment later. */
+    bool names_siblings =
+        to != NULL && to->primary == cluster->myself && cluster_awaits_replica(cluster);
+    for (size_t i = 0; names_siblings && i < nodes->count; i++) {
+        struct cluster_node *node = nodes->items[i];
+        if (node != to && node->primary == cluster->myself && gossip_is_allowed(cluster, node)) {
+            node->gossip_serial = cluster->gossip_serial;
+            entries[chosen++] = gossip_make_entry(node);
+        }
+    }
     for (size_t tries = wanted * TRIES; tries > 0 && chosen < wanted; tries--) {
         struct cluster_node *node = nodes->items[cluster_random_below(cluster, nodes->count)];
         if (!gossip_is_allowed(cluster, node) || node_has(node, NODE_PFAIL) ||

@@ -1,7 +1,9 @@
 /* The rank and the delay of a replica after it has missed a failover, or after a restart. */
+#include "server/cluster/gossip.h"
 #include "tests/support/lone_node.h"
 #include <criterion/criterion.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #define ME "1111111111111111111111111111111111111111"
 #define SUCCESSOR "2222222222222222222222222222222222222222"
@@ -145,4 +147,49 @@ Test(election, a_silent_former_primary_is_awaited_like_a_sibling)
     struct cluster_replication own = { .offset = OWN_OFFSET, .age = -1 };
     cr_expect_geq(
         time_election(create_with_emptied_primary(ME " master - 0 0 4 connected", &own)), 1500);
+}
+
+static struct cluster_node *find_node(struct cluster *cluster, const char *text)
+{
+    struct node_id id;
+    node_id_parse(bytes_of(text), &id);
+    return nodes_find(&cluster->nodes, &id);
+}
+
+/* The better sibling keeps asking for votes, which Valkey denies for two seconds after its start. */
+Test(election, a_better_sibling_is_awaited_briefly_if_the_emptied_primary_is_not_slotd)
+{
+    struct cluster_replication own = { .offset = SIBLING_OFFSET - 100, .age = 1 };
+    struct cluster *cluster =
+        create_with_emptied_primary(ME " slave " SUCCESSOR " 0 0 6 connected", &own);
+    struct cluster_node *primary = find_node(cluster, SUCCESSOR),
+                        *sibling = find_node(cluster, SIBLING);
+    struct cluster_effect effect;
+    int ms = 0;
+    deliver_ping(cluster, SIBLING, SUCCESSOR, 0);
+    for (; ms < 10000 && !cluster->election.requested; ms += 50) {
+        sibling->candidate_time = sibling->data_received = primary->data_received = NOW + ms;
+        sibling->ping_sent = primary->ping_sent = 0;
+        cluster_tick(cluster, NOW + ms);
+        while (cluster_next_effect(cluster, &effect))
+            if (effect.kind == CLUSTER_EFFECT_CONNECT)
+                cluster_link_connected(cluster, effect.link, NOW + ms);
+        primary->link->peer = LINK_PEER_OTHER;
+    }
+    cr_expect(ms > 3000 && ms < 4000, "%d ms", ms);
+    cluster_free(cluster);
+}
+
+Test(election, a_restarted_primary_names_siblings_that_are_still_down)
+{
+    for (int awaits = 0; awaits < 2; awaits++) {
+        struct cluster *cluster = lone_node_create(conf, 2000, NOW);
+        uint16_t count;
+        cluster->health.awaits_replica = awaits;
+        struct message_gossip *entries =
+            gossip_choose_entries(cluster, find_node(cluster, SUCCESSOR), &count);
+        cr_expect_eq(count == 1 && strcmp(entries[0].id.text, SIBLING) == 0, awaits);
+        free(entries);
+        cluster_free(cluster);
+    }
 }
