@@ -330,7 +330,8 @@ static bool election_may_start_early(
     const struct cluster_node *primary = cluster->myself->primary;
     int64_t since = replication->primary_lost_data ? election->scheduled : primary->fail_time;
     if ((!primary->refusals.crashed && !replication->primary_lost_data) ||
-        cluster->manual_failover.deadline != 0 || replication->age < 0)
+        cluster->manual_failover.deadline != 0 ||
+        (replication->age < 0 && !election_is_urgent(cluster, replication)))
         return false;
     if (election->fast_start_time == 0)
         election->fast_start_time =
@@ -507,7 +508,8 @@ static bool election_yields(struct cluster *cluster, const struct cluster_replic
     struct election_wait *wait = &cluster->election.wait;
     struct election_rivals rivals = election_find_rivals(cluster, replication);
     if (election_is_urgent(cluster, replication)) {
-        if (election_is_manual(cluster) || rivals.asking == NULL)
+        if (election_is_manual(cluster) || rivals.asking == NULL ||
+            election_is_loading(cluster, rivals.asking))
             return false;
         rivals.patience = LATE_VOTES;
     }
@@ -539,7 +541,10 @@ static void election_tell(struct cluster *cluster, struct cluster_node *node, ui
 static void election_announce(struct cluster *cluster, uint64_t offset, uint8_t flags)
 {
     const struct cluster_node *primary = cluster->myself->primary;
-    if (cluster->now - cluster->election.last_request < REQUEST_AGAIN)
+    /* The primary has missed the last announcement if its link wasn't up yet. */
+    int64_t last = cluster->election.last_request;
+    bool has_new_link = link_is_up(primary) && primary->link->created >= last;
+    if (cluster->now - last < (has_new_link ? 1 : REQUEST_AGAIN))
         return;
     cluster->election.last_request = cluster->now;
     for (size_t i = 0; i < cluster->nodes.count; i++) {

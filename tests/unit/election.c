@@ -156,8 +156,8 @@ static struct cluster_node *find_node(struct cluster *cluster, const char *text)
     return nodes_find(&cluster->nodes, &id);
 }
 
-/* The better sibling keeps asking for votes, which Valkey denies for two seconds after its start. */
-Test(election, a_better_sibling_is_awaited_briefly_if_the_emptied_primary_is_not_slotd)
+/* As time_election, if the primary isn't slotd, and a better sibling keeps announcing itself. */
+static int time_urgent_election(bool is_loading)
 {
     struct cluster_replication own = { .offset = SIBLING_OFFSET - 100, .age = 1 };
     struct cluster *cluster =
@@ -169,6 +169,7 @@ Test(election, a_better_sibling_is_awaited_briefly_if_the_emptied_primary_is_not
     deliver_ping(cluster, SIBLING, SUCCESSOR, 0);
     for (; ms < 10000 && !cluster->election.requested; ms += 50) {
         sibling->candidate_time = sibling->data_received = primary->data_received = NOW + ms;
+        sibling->is_loading = is_loading;
         sibling->ping_sent = primary->ping_sent = 0;
         cluster_tick(cluster, NOW + ms);
         while (cluster_next_effect(cluster, &effect))
@@ -176,8 +177,16 @@ Test(election, a_better_sibling_is_awaited_briefly_if_the_emptied_primary_is_not
                 cluster_link_connected(cluster, effect.link, NOW + ms);
         primary->link->peer = LINK_PEER_OTHER;
     }
-    cr_expect(ms > 3000 && ms < 4000, "%d ms", ms);
     cluster_free(cluster);
+    return ms;
+}
+
+/* Valkey denies votes for two seconds after its start. A load can take much longer. */
+Test(election, a_better_sibling_is_awaited_briefly_if_the_emptied_primary_is_not_slotd)
+{
+    int ms = time_urgent_election(false);
+    cr_expect(ms > 3000 && ms < 4000, "%d ms", ms);
+    cr_expect_lt(time_urgent_election(true), 3000);
 }
 
 Test(election, a_restarted_primary_names_siblings_that_are_still_down)
@@ -192,4 +201,21 @@ Test(election, a_restarted_primary_names_siblings_that_are_still_down)
         free(entries);
         cluster_free(cluster);
     }
+}
+
+/* The primary would begin to serve clients before the next regular announcement. */
+Test(election, the_primary_is_told_again_as_soon_as_its_link_is_up)
+{
+    struct cluster_replication own = { .offset = OWN_OFFSET, .age = -1 };
+    struct cluster *cluster =
+        create_with_emptied_primary(SIBLING " master - 0 0 4 connected", &own);
+    struct cluster_effect effect;
+    cluster_tick(cluster, NOW);
+    while (cluster_next_effect(cluster, &effect))
+        if (effect.kind == CLUSTER_EFFECT_CONNECT)
+            cluster_link_connected(cluster, effect.link, NOW + 100);
+    cluster_tick(cluster, NOW + 100);
+    cluster_tick(cluster, NOW + 200);
+    cr_expect_eq(cluster->election.last_request, NOW + 100);
+    cluster_free(cluster);
 }
