@@ -168,8 +168,7 @@ static struct finding_text config_loss_describe_format(
     for (int i = 0; strcmp(directive, "rdb-format") == 0 && i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         const char *value = json_string_value(json_object_get(to, node->primary.text));
-        const char *version =
-            node->figures.version[0] != '\0' ? node->figures.version : node->last_seen.version;
+        const char *version = model_node_last_version(node);
         int primary =
             node->replica && value != NULL ? model_find_id(model, &node->primary) : MODEL_NOBODY;
         if (primary != MODEL_NOBODY && !model_version_reads_slotd(version, model->nodes[primary],

@@ -69,8 +69,9 @@ bool guard_check_save(const struct model *model, int index, struct error *error)
     return !(node->has_lost_keys || is_suspect) || !recovery_may_have_unloaded_rdb(node) ||
            error_set(error,
                "keys are missing, and the RDB file of %s may still have them, because the node "
-               "loaded its append-only file instead. This operation could overwrite the RDB file. "
-               "Copy the RDB file of each node in the shard, and then %s",
+               "doesn't load that file while it has an append-only file. This operation could "
+               "overwrite it. Copy the RDB and append-only files of each node in the shard, "
+               "including nodes that are down, and then %s",
                finding_node_name(model, index).text,
                is_suspect ? "follow the advice of slotctl check" : "run slotctl check --dismiss");
 }

@@ -359,6 +359,11 @@ bool model_node_is_linked(const struct model_node *node, const struct model_view
     return line->node->connected && !(line->was_disconnected && node->contact == MODEL_PORT_CLOSED);
 }
 
+const char *model_node_last_version(const struct model_node *node)
+{
+    return node->figures.version[0] != '\0' ? node->figures.version : node->last_seen.version;
+}
+
 static bool model_version_is_8_or_later(const char *version, const char *program)
 {
     size_t len = strlen(program);

@@ -430,6 +430,8 @@ bool model_node_reads(const struct model_node *node, const struct model_node *ot
 bool model_version_reads(const char *version, const char *other);
 /* Whether this is slotd with rdb-format valkey, which writes all data as Valkey 9.0 does. */
 bool model_node_has_valkey_format(const struct model_node *node);
+/* The version that the node has reported, or else the one that slotctl remembers. May be empty. */
+const char *model_node_last_version(const struct model_node *node);
 /* Whether one version is Redis 8 or later, and the other Valkey 8 or later. Valkey takes the internal
  * secret on the cluster bus of Redis for an address, saves it, and then rejects its nodes.conf. */
 bool model_version_clashes(const char *version, const char *other);

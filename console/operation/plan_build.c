@@ -209,7 +209,7 @@ static bool plan_build_check_program(const struct model *model, int index, struc
     const char *version = model->nodes[index]->figures.version;
     int rival = MODEL_NOBODY;
     for (int i = 0; i < (int)model->node_count; i++)
-        if (model_version_clashes(version, model->nodes[i]->figures.version))
+        if (model_version_clashes(version, model_node_last_version(model->nodes[i])))
             rival = i;
     if (rival == MODEL_NOBODY)
         return true;
@@ -223,7 +223,7 @@ static bool plan_build_check_program(const struct model *model, int index, struc
         "nodes.conf, and can't be restarted. To change servers, copy the data to a new cluster "
         "with slotctl import --follow",
         finding_node_name(model, index).text, version, finding_node_name(model, rival).text,
-        other->figures.version);
+        model_node_last_version(other));
 }
 
 static bool plan_build_check_empty(

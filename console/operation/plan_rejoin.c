@@ -538,6 +538,12 @@ static bool plan_rejoin_check_member(const struct rejoin *rejoin)
     const struct model *model = rejoin->model;
     int shard = model->nodes[rejoin->old]->shard;
     int primary = shard >= 0 ? model->shards[shard].primary : MODEL_NOBODY;
+    if (model->nodes[rejoin->old]->slot_count > 0 && model->nodes[rejoin->node]->replica)
+        return error_set(rejoin->error,
+            "%s is a replica, and %s still owns slots. Recover that shard first; slotctl check "
+            "shows how",
+            finding_node_name(model, rejoin->node).text,
+            finding_node_name(model, rejoin->old).text);
     if (primary == MODEL_NOBODY || model_node_is_lost(model->nodes[primary]) ||
         model->nodes[rejoin->node]->shard == shard)
         return true;
@@ -554,7 +560,10 @@ bool plan_rejoin(const struct model *model, int old, const struct address *addre
         .accepts_loss = accepts_loss, .plan = plan, .error = error };
     *plan = (struct plan){ .kind = PLAN_ADD, .seconds = -1 };
     if (rejoin.node == MODEL_NOBODY)
-        return error_set(error, "%s:%u is known under another address", address->ip, address->port);
+        return error_set(error,
+            "%s:%u is known under another address. If it has just been reset, try again in a few "
+            "seconds",
+            address->ip, address->port);
     const struct model_node *node = model->nodes[rejoin.node];
     rejoin.view = plan_rejoin_find_view(&rejoin);
     if (!plan_rejoin_check_node(&rejoin) ||

@@ -375,8 +375,7 @@ static void plan_risks_note_absent_replicas(
 {
     for (int n = 0; n < (int)model->node_count; n++) {
         const struct model_node *node = model->nodes[n];
-        const char *version =
-            node->figures_at != 0 ? node->figures.version : node->last_seen.version;
+        const char *version = model_node_last_version(node);
         bool may_delete = version[0] != '\0'
                               ? model_version_deletes_strays_if_promoted(version)
                               : model_node_deletes_strays_if_promoted(model->nodes[target]);

@@ -50,6 +50,10 @@ Test(console_nodes_conf, the_advice_of_a_refused_replace_names_a_member, CASE_TE
     const char *id = restart_without_nodes_conf(alone);
     expect_found(
         port, "slots-not-served", "problem", scratch_printf("%s has lost its address", id));
+    const char *replica = node_address(cluster->nodes[3]);
+    cr_expect(slotctl("-p %d --dry-run replace %s %s", port, id, replica) == 1 &&
+                  slotctl_printed("still owns slots"),
+        "%s", slotctl_output);
     slotctl("-p %d --yes replace %s %s", port, id, node_address(alone));
     cr_expect(slotctl_printed(" fix slots-not-served") &&
                   !slotctl_printed(scratch_printf("-p %d fix", node_port(alone))),
