@@ -380,7 +380,7 @@ static int config_confirm(struct cli *cli, const struct cli_nodes *nodes,
     return CLI_NOT_CONFIRMED;
 }
 
-static bool config_has_no_first_rewrite(void *context)
+static bool config_aofs_are_complete(void *context)
 {
     const struct model *model = context;
     for (size_t i = 0; i < model->node_count; i++)
@@ -399,7 +399,7 @@ static void config_remember_persistence(struct cli *cli)
     model_poll_ask_settings(cli->model);
     if (!model_poll_refresh(cli->model, &error))
         return;
-    client_run_until(cli->client, config_has_no_first_rewrite, cli->model, REWRITE_MS);
+    client_run_until(cli->client, config_aofs_are_complete, cli->model, REWRITE_MS);
     last_seen_update(cli->model, false);
 }
 

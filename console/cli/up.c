@@ -303,7 +303,8 @@ static int up_start(struct up *up)
     code = up_wait_for_cluster(up);
     if (code == CLI_NO_CONNECTION)
         return code;
-    last_seen_update(cli->model, true); /* so that possible losses count, too */
+    /* Records the new replication IDs, and loads the saved losses for up_check_losses. */
+    last_seen_update(cli->model, true);
     return may_lose ? up_check_losses(up, begun, code) : code;
 }
 

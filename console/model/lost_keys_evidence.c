@@ -105,9 +105,10 @@ struct model_event lost_keys_describe_missed(
     return loss;
 }
 
-/* The announcement has no replication ID, so it counts only if the successor has continued the
- * history that was seen. It is read once, and is outdated if the node has answered since. An offset
- * that the successor has reached since may be one that the node had as its replica. */
+/* Bus messages carry an offset, but no replication ID. So the offset is ignored:
+ * - unless the successor continues the replication history in which the failed node was last seen;
+ * - if the failed node has answered a poll, because slotctl reads the offset only in its first one;
+ * - if the successor has reached it, because the failed node may have been its replica by then. */
 const struct model_last_seen *lost_keys_find_announced(
     const struct model *model, int primary, struct model_event *loss)
 {

@@ -209,9 +209,8 @@ static bool plan_risks_may_migrate(const struct model_node *node)
 static const char *plan_risks_guess_version(
     const struct model_node *node, const struct model_node *primary)
 {
-    return node->figures.version[0] != '\0'     ? node->figures.version
-           : node->last_seen.version[0] != '\0' ? node->last_seen.version
-                                                : primary->figures.version;
+    const char *version = model_node_last_version(node);
+    return version[0] != '\0' ? version : primary->figures.version;
 }
 
 /* A member of an emptied shard that is down can't be configured, and may follow the new owner when

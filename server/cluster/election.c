@@ -46,8 +46,8 @@
  * a better rank does. That sibling may be cut off from the voters, so while a majority is
  * reachable, the wait is limited to the duration of one election for each better sibling.
  * Meanwhile, the replica keeps a restarted primary from serving clients. A primary that runs Redis
- * or Valkey can't be held back. If it has lost its data, the wait therefore lasts only until
- * voters that have just started are sure to answer.
+ * or Valkey can't be held back. If it has lost its data, the wait is limited to LATE_VOTES, and a
+ * sibling that is loading isn't waited for.
  *
  * A replica first applies all writes of its primary that it has received. If that is a snapshot, it
  * announces the snapshot's offset while it loads, so that nodes with less data wait until it is

@@ -52,6 +52,14 @@ static bool gossip_is_allowed(const struct cluster *cluster, const struct cluste
            !node_has(node, NODE_HANDSHAKE | NODE_NO_ADDRESS);
 }
 
+/* Makes the node's entry, and keeps it from being chosen again for the same message. */
+static struct message_gossip gossip_choose_node(
+    const struct cluster *cluster, struct cluster_node *node)
+{
+    node->gossip_serial = cluster->gossip_serial;
+    return gossip_make_entry(node);
+}
+
 struct message_gossip *gossip_choose_entries(
     struct cluster *cluster, struct cluster_node *to, uint16_t *count)
 {
@@ -66,29 +74,25 @@ struct message_gossip *gossip_choose_entries(
     cluster->gossip_serial++;
     /* A primary needs to know whether this node considers it failed. */
     if (to != NULL && node_is_primary(to) && gossip_is_allowed(cluster, to)) {
-        to->gossip_serial = cluster->gossip_serial;
-        entries[chosen] = gossip_make_entry(to);
+        entries[chosen] = gossip_choose_node(cluster, to);
         entries[chosen++].flags = (uint16_t)lease_opinion(cluster, to);
         wanted++;
     }
-    /* A replica that returns after an outage may not know the siblings that it must rank itself
-     * against, and these may start a moment later. */
+    /* A restarted primary tells each replica about the others, even those that are still down. They
+     * may have joined in its absence, and it needs their offsets to find its election rank. */
     bool names_siblings =
         to != NULL && to->primary == cluster->myself && cluster_awaits_replica(cluster);
     for (size_t i = 0; names_siblings && i < nodes->count; i++) {
         struct cluster_node *node = nodes->items[i];
-        if (node != to && node->primary == cluster->myself && gossip_is_allowed(cluster, node)) {
-            node->gossip_serial = cluster->gossip_serial;
-            entries[chosen++] = gossip_make_entry(node);
-        }
+        if (node != to && node->primary == cluster->myself && gossip_is_allowed(cluster, node))
+            entries[chosen++] = gossip_choose_node(cluster, node);
     }
     for (size_t tries = wanted * TRIES; tries > 0 && chosen < wanted; tries--) {
         struct cluster_node *node = nodes->items[cluster_random_below(cluster, nodes->count)];
         if (!gossip_is_allowed(cluster, node) || node_has(node, NODE_PFAIL) ||
             (!link_is_up(node) && node->slot_count == 0))
             continue;
-        node->gossip_serial = cluster->gossip_serial;
-        entries[chosen++] = gossip_make_entry(node);
+        entries[chosen++] = gossip_choose_node(cluster, node);
     }
     for (size_t i = 0; i < nodes->count; i++)
         if (node_has(nodes->items[i], NODE_PFAIL) && gossip_is_allowed(cluster, nodes->items[i]))

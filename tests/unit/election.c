@@ -101,19 +101,24 @@ static struct cluster *create_with_emptied_primary(
     return cluster;
 }
 
+static void complete_connections(struct cluster *cluster, int64_t now)
+{
+    struct cluster_effect effect;
+    while (cluster_next_effect(cluster, &effect))
+        if (effect.kind == CLUSTER_EFFECT_CONNECT)
+            cluster_link_connected(cluster, effect.link, now);
+}
+
 /* After how many ms the node asks for votes. Its connections succeed, but nobody answers. Frees the
  * cluster. */
 static int time_election(struct cluster *cluster)
 {
-    struct cluster_effect effect;
     int ms = 0;
     for (; ms < 5000; ms += 50) {
         cluster_tick(cluster, NOW + ms);
         if (cluster->election.requested)
             break;
-        while (cluster_next_effect(cluster, &effect))
-            if (effect.kind == CLUSTER_EFFECT_CONNECT)
-                cluster_link_connected(cluster, effect.link, NOW + ms);
+        complete_connections(cluster, NOW + ms);
     }
     cluster_free(cluster);
     return ms;
@@ -156,7 +161,7 @@ static struct cluster_node *find_node(struct cluster *cluster, const char *text)
     return nodes_find(&cluster->nodes, &id);
 }
 
-/* As time_election, if the primary isn't slotd, and a better sibling keeps announcing itself. */
+/* Like time_election, but with a Redis primary and a better sibling that keeps asking for votes. */
 static int time_urgent_election(bool is_loading)
 {
     struct cluster_replication own = { .offset = SIBLING_OFFSET - 100, .age = 1 };
@@ -164,7 +169,6 @@ static int time_urgent_election(bool is_loading)
         create_with_emptied_primary(ME " slave " SUCCESSOR " 0 0 6 connected", &own);
     struct cluster_node *primary = find_node(cluster, SUCCESSOR),
                         *sibling = find_node(cluster, SIBLING);
-    struct cluster_effect effect;
     int ms = 0;
     deliver_ping(cluster, SIBLING, SUCCESSOR, 0);
     for (; ms < 10000 && !cluster->election.requested; ms += 50) {
@@ -172,9 +176,7 @@ static int time_urgent_election(bool is_loading)
         sibling->is_loading = is_loading;
         sibling->ping_sent = primary->ping_sent = 0;
         cluster_tick(cluster, NOW + ms);
-        while (cluster_next_effect(cluster, &effect))
-            if (effect.kind == CLUSTER_EFFECT_CONNECT)
-                cluster_link_connected(cluster, effect.link, NOW + ms);
+        complete_connections(cluster, NOW + ms);
         primary->link->peer = LINK_PEER_OTHER;
     }
     cluster_free(cluster);
@@ -209,11 +211,8 @@ Test(election, the_primary_is_told_again_as_soon_as_its_link_is_up)
     struct cluster_replication own = { .offset = OWN_OFFSET, .age = -1 };
     struct cluster *cluster =
         create_with_emptied_primary(SIBLING " master - 0 0 4 connected", &own);
-    struct cluster_effect effect;
     cluster_tick(cluster, NOW);
-    while (cluster_next_effect(cluster, &effect))
-        if (effect.kind == CLUSTER_EFFECT_CONNECT)
-            cluster_link_connected(cluster, effect.link, NOW + 100);
+    complete_connections(cluster, NOW + 100);
     cluster_tick(cluster, NOW + 100);
     cluster_tick(cluster, NOW + 200);
     cr_expect_eq(cluster->election.last_request, NOW + 100);
