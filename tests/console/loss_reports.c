@@ -521,7 +521,8 @@ Test(loss_reports, the_offset_on_the_bus_shows_writes_that_a_successor_lacks, LO
     cr_expect_not(slotctl_printed("may have lost"), "%s", slotctl_output);
 }
 
-Test(loss_reports, the_offset_of_a_former_primary_as_a_replica_shows_no_loss, CASE_TEST)
+/* After a failover, the old primary runs as a replica, and is then killed. */
+static void expect_no_loss_after_retirement(bool is_reset)
 {
     cluster = cluster_start(3, 1, "");
     struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
@@ -533,14 +534,30 @@ Test(loss_reports, the_offset_of_a_former_primary_as_a_replica_shows_no_loss, CA
     wait_until(30000, node_has_role(replica, "master") && node_in_sync(primary, replica));
     cluster_fill(cluster, "{b}later", 300);
     wait_until(20000, node_in_sync(primary, replica));
-    node_expect(primary, "OK", "CLUSTER RESET");
-    wait_until(20000, cluster_sees(cluster->nodes[1], primary, "master") &&
-                          cluster_sees(cluster->nodes[2], primary, "master") &&
-                          cluster_sees(replica, primary, "master"));
+    if (is_reset) {
+        node_expect(primary, "OK", "CLUSTER RESET");
+        wait_until(20000, cluster_sees(cluster->nodes[1], primary, "master") &&
+                              cluster_sees(cluster->nodes[2], primary, "master") &&
+                              cluster_sees(replica, primary, "master"));
+        /* The reset raises slotd's offset. Until the successor passes it, the warning is false. */
+        node_expect(replica, "OK", "SET {b}long %s", scratch_printf("%0100000d", 0));
+    } else {
+        node_expect(primary, "OK", "CLUSTER MEET 127.0.0.1 %d", port); /* announces the offset */
+        wait_until(20000, strstr(node_text(primary, "CLUSTER NODES"), "handshake") == NULL);
+    }
     node_kill(primary);
-    node_expect(replica, "OK", "SET {b}long %s", scratch_printf("%0100000d", 0));
     expect_found(port, "node-down", "warning", "is down");
     cr_expect_not(slotctl_printed("may have lost"), "%s", slotctl_output);
+}
+
+Test(loss_reports, the_offset_of_a_former_primary_as_a_replica_shows_no_loss, CASE_TEST)
+{
+    expect_no_loss_after_retirement(false);
+}
+
+Test(loss_reports, an_offset_that_the_successor_has_reached_shows_no_loss, CASE_TEST)
+{
+    expect_no_loss_after_retirement(true);
 }
 
 Test(loss_reports, a_report_names_a_replica_that_may_bring_the_keys_back, LONG_TEST)
