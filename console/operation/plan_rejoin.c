@@ -540,8 +540,8 @@ static bool plan_rejoin_check_member(const struct rejoin *rejoin)
     int primary = shard >= 0 ? model->shards[shard].primary : MODEL_NOBODY;
     if (model->nodes[rejoin->old]->slot_count > 0 && model->nodes[rejoin->node]->replica)
         return error_set(rejoin->error,
-            "%s is a replica, and %s still owns slots. Recover that shard first; slotctl check "
-            "shows how",
+            "%s is a replica, so it can't replace %s, which still owns slots. Run slotctl check to "
+            "see how to recover that shard",
             finding_node_name(model, rejoin->node).text,
             finding_node_name(model, rejoin->old).text);
     if (primary == MODEL_NOBODY || model_node_is_lost(model->nodes[primary]) ||
@@ -561,8 +561,8 @@ bool plan_rejoin(const struct model *model, int old, const struct address *addre
     *plan = (struct plan){ .kind = PLAN_ADD, .seconds = -1 };
     if (rejoin.node == MODEL_NOBODY)
         return error_set(error,
-            "%s:%u is known under another address. If it has just been reset, try again in a few "
-            "seconds",
+            "the cluster knows the node at %s:%u by a different address. If you have just reset "
+            "it, try again in a few seconds",
             address->ip, address->port);
     const struct model_node *node = model->nodes[rejoin.node];
     rejoin.view = plan_rejoin_find_view(&rejoin);
