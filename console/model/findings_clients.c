@@ -52,11 +52,12 @@ static void findings_find_many_clients(
             "%s %s clients: %lld are connected, and maxclients is %lld",
             finding_node_name(model, i).text, rejected > 0 ? "rejects" : "will soon reject",
             (long long)connections, (long long)figures->clients_max);
+        finding_set_repair(finding, model, REPAIR_MAXCLIENTS, MODEL_NOBODY);
         if (recovery_is_shielded_by_maxclients(model, i)) {
-            finding_advise(finding, "raise maxclients, or close some client connections");
+            finding_set_slots(finding, &node->slots);
+            finding_advise(finding, "close some client connections, or raise maxclients in a "
+                                    "dashboard that is still connected");
             recovery_backup_advise_first(finding, model, i);
-        } else {
-            finding_set_repair(finding, model, REPAIR_MAXCLIENTS, MODEL_NOBODY);
         }
         if (rejected > 0)
             findings_mark_rejecting(finding);

@@ -26,7 +26,8 @@ static bool findings_is_open_slot(const struct finding *finding)
  * missed a failover, unless another finding has caused it. */
 static bool findings_may_stop_cluster(const struct finding *finding)
 {
-    return !findings_is_open_slot(finding) || finding->cause == NULL;
+    return findings_is_open_slot(finding) ? finding->cause == NULL
+                                          : finding->repair != REPAIR_MAXCLIENTS;
 }
 
 /* The cause of the errors on a node whose cluster_state is fail: slots that no node serves. */

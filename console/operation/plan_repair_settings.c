@@ -36,7 +36,8 @@ static const struct model_node *plan_repair_node(const struct repair *repair)
     return NULL;
 }
 
-/* Adds the step that sets the directive at all nodes of the plan, unless that could lose keys. */
+/* Adds the step that sets the directive at all nodes of the plan. Fails if that could lose keys,
+ * unless the user has accepted that. */
 static bool plan_repair_set(const struct repair *repair, const char *directive, const char *format,
     ...) __attribute__((format(printf, 3, 4)));
 static bool plan_repair_set(
@@ -53,7 +54,7 @@ static bool plan_repair_set(
         json_object_set_new(values, repair->plan->nodes[i].id.text, json_string(step->value));
     struct config_loss loss = config_loss_find(repair->model, directive, values, NULL);
     json_decref(values);
-    if (loss.text[0] != '\0')
+    if (loss.text[0] != '\0' && !repair->plan->loses_keys)
         return error_set(
             repair->error, "%s was not set to %s: %s", directive, step->value, loss.text);
     plan_note(repair->plan,
@@ -144,15 +145,23 @@ bool plan_repair_maxclients(const struct repair *repair)
     const struct model_node *full = plan_repair_node(repair);
     if (full == NULL)
         return false;
-    if (recovery_is_shielded_by_maxclients(model, model_find_id(model, &full->id)))
-        return error_set(repair->error,
-            "a replica of %s may lose keys if it can connect again: see slotctl check",
+    if (recovery_is_shielded_by_maxclients(model, model_find_id(model, &full->id))) {
+        struct error why;
+        error_set(&why,
+            "a replica of %s may have writes that its primary lacks, and deletes them when it can "
+            "connect again. Back it up first, as slotctl check describes",
             repair->finding->name);
+        if (full->slot_count == 0) /* there are no slots for which a loss could be accepted */
+            return error_set(repair->error, "%s", why.text);
+        if (!plan_repair_may_lose(repair, why.text))
+            return false;
+        plan_add_loss(repair->plan, "Writes that only a replica has are lost when it reconnects.");
+    }
     int64_t limit = full->figures.clients_max;
     for (int i = 0; i < (int)model->node_count; i++)
         if (model->nodes[i]->contact == MODEL_ANSWERED && model->nodes[i]->member &&
             model->nodes[i]->figures.clients_max == limit &&
-            !recovery_is_shielded_by_maxclients(model, i))
+            (model->nodes[i] == full || !recovery_is_shielded_by_maxclients(model, i)))
             plan_add_node(repair->plan, model, i);
     plan_note(repair->plan, "if clients leak connections, this only buys time to find them");
     /* More clients than the limit are connected if it has been lowered. */

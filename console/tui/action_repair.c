@@ -60,7 +60,8 @@ static const struct finding *action_find_again(
         const struct finding *finding = model->findings.items[i];
         if (finding->row == request->row && node_id_equal(&finding->node, &request->node) &&
             finding->setting == request->setting && finding->instance == request->instance &&
-            (finding->slots == NULL || slot_set_overlaps(finding->slots, &request->slots)))
+            (finding->slots == NULL || slot_set_is_empty(&request->slots) ||
+                slot_set_overlaps(finding->slots, &request->slots)))
             return finding;
     }
     return NULL;

@@ -319,6 +319,30 @@ Test(tui, repairs_a_node_that_has_reached_maxclients, VARIANT_TEST)
     terminal_end(terminal);
 }
 
+/* The replica can't connect either, and has keys that its restarted primary lacks. */
+Test(tui, raises_maxclients_at_the_cost_of_a_replica_only_on_request, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(~0U, 3, 1, "cluster-node-timeout 60000\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "{b}", KEYS);
+    wait_until(OPERATION_MS, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_kill(primary);
+    unlink(node_path(primary, "dump.rdb"));
+    node_launch(primary);
+    struct terminal *terminal =
+        terminal_start(140, 40, "", "%s -p %d", console_path(), node_port(primary));
+    terminal_wait(terminal, SHOW_MS, "6 nodes");
+    node_expect(primary, "OK", "CONFIG SET maxclients 1");
+    terminal_wait(terminal, SHOW_MS, "maxclients is 1");
+    press(terminal, ": f i x Enter", "Repair it and accept the loss");
+    terminal_wait(terminal, SHOW_MS, "first run SAVE on");
+    click(terminal, "Repair it and accept the loss", "Writes that only a replica has are lost");
+    press(terminal, "Enter", "done in ");
+    cr_expect_eq(slotctl("-p %d exec PING", node_port(primary)), 0, "%s", slotctl_output);
+    terminal_end(terminal);
+}
+
 Test(tui, marks_a_range_with_arrows)
 {
     struct cluster *cluster = start_cluster();

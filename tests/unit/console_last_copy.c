@@ -618,8 +618,10 @@ Test(console_last_copy, no_other_advice_reconnects_such_a_replica_without_a_back
         fake_cluster_update(model);
         expect_backup_first("settings-differ", restarted);
         expect_backup_first("clients-nearly-full", restarted);
-        cr_expect_eq(fake_cluster_finding(model, "clients-nearly-full")->repair,
-            restarted ? REPAIR_NONE : REPAIR_MAXCLIENTS);
+        const struct finding *full = fake_cluster_finding(model, "clients-nearly-full");
+        struct plan_loss none = { &(struct slot_set){} }, all = { &primary->slots };
+        cr_expect_eq(plan_repair_is_possible(model, full, &none, &(struct error){}), !restarted);
+        cr_expect(plan_repair_is_possible(model, full, &all, &(struct error){}));
     }
     fake_cluster_say(model, 7001, scratch_printf(info, "old", ALL));
     primary->contact = MODEL_CLIENTS_FULL; /* so it may have been restarted since */
