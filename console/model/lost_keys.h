@@ -34,8 +34,8 @@ static inline bool lost_keys_must_wait(enum lost_keys_result result)
 }
 /* The lowest slot of the node; 0 if it has none. */
 unsigned lost_keys_first_slot(const struct model_node *node);
-/* The CRC-16 of the node's slot bitmap. */
-unsigned lost_keys_crc_slots(const struct model_node *node);
+/* The CRC-16 of the slot bitmap. */
+unsigned lost_keys_crc_slots(const struct slot_set *slots);
 /* Whether the node has the slots that were seen, judging by their number, the lowest one and their
  * CRC. */
 bool lost_keys_has_same_slots(const struct model_last_seen *seen, const struct model_node *node);

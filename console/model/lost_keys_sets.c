@@ -15,15 +15,15 @@ unsigned lost_keys_first_slot(const struct model_node *node)
     return node->slot_count > 0 && slot_set_next_range(&node->slots, &first, &last) ? first : 0;
 }
 
-unsigned lost_keys_crc_slots(const struct model_node *node)
+unsigned lost_keys_crc_slots(const struct slot_set *slots)
 {
-    return crc16(node->slots.bits, sizeof node->slots.bits);
+    return crc16(slots->bits, sizeof slots->bits);
 }
 
 bool lost_keys_has_same_slots(const struct model_last_seen *seen, const struct model_node *node)
 {
     return seen->slots == node->slot_count && seen->first_slot == lost_keys_first_slot(node) &&
-           (seen->slots_crc == 0 || seen->slots_crc == lost_keys_crc_slots(node));
+           (seen->slots_crc == 0 || seen->slots_crc == lost_keys_crc_slots(&node->slots));
 }
 
 /* A primary that has been running since long before the replica was cut off has lost nothing. In a

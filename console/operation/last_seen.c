@@ -16,6 +16,7 @@
 #include "console/operation/state_file.h"
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum {
     NODES_KEPT = 2 * MODEL_NODES_MAX,
@@ -143,10 +144,10 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    "replid", figures->replid, "offset", (json_int_t)figures->offset, "slots",
                    (int)(owner == node ? last_seen_count_slots(node) : owner->slot_count),
                    "first_slot", (int)lost_keys_first_slot(owner), "slots_crc",
-                   (int)lost_keys_crc_slots(owner), "is_replica", owner != node, "had_surplus",
-                   last_seen_has_surplus(model, node), "is_split", now.is_split, "is_refilled",
-                   now.is_refilled, "saving", (int)model_node_saving(node), "saved_at",
-                   (json_int_t)figures->saved_at, "highest_database",
+                   (int)lost_keys_crc_slots(&owner->slots), "is_replica", owner != node,
+                   "had_surplus", last_seen_has_surplus(model, node), "is_split", now.is_split,
+                   "is_refilled", now.is_refilled, "saving", (int)model_node_saving(node),
+                   "saved_at", (json_int_t)figures->saved_at, "highest_database",
                    (int)capacity_highest_database(node), "origin", figures->origin, "evicted",
                    (json_int_t)figures->evicted, "dataset", (json_int_t)figures->dataset)) == 0;
 }
@@ -172,8 +173,9 @@ static bool last_seen_keep_lost_node(
     if (has_other_slots) /* it has failed during a move */
         json_object_update_new(
             saved, json_pack("{s:i,s:i,s:i,s:b}", "slots", (int)node->slot_count, "first_slot",
-                       (int)lost_keys_first_slot(node), "slots_crc", (int)lost_keys_crc_slots(node),
-                       "is_remainder", seen->is_remainder || 2 * node->slot_count < seen->slots));
+                       (int)lost_keys_first_slot(node), "slots_crc",
+                       (int)lost_keys_crc_slots(&node->slots), "is_remainder",
+                       seen->is_remainder || 2 * node->slot_count < seen->slots));
     return json_object_update_new(
                saved, json_pack("{s:I,s:I,s:I,s:I,s:I}", "at", (json_int_t)at, "unsaved_changes",
                           (json_int_t)figures->unsaved_changes, "keys", (json_int_t)figures->keys,
@@ -437,19 +439,43 @@ static struct model_last_seen last_seen_parse_former(
     return last_seen_parse(json_object_get(entry, "seen"), client_wall_clock());
 }
 
+/* The primary that has the address of this former member and all its slots except these; or NULL. A
+ * node that has lost its nodes.conf has a new ID, and claims only the slots in which it has keys. */
+static const struct model_node *last_seen_find_under_new_id(
+    const struct model *model, const struct model_last_seen *seen, const struct slot_set *slots)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        struct slot_set both = node->slots;
+        char address[ADDRESS_TEXT_MAX];
+        slot_set_add_all(&both, slots);
+        address_format(address, &node->address);
+        if (node->slot_count > 0 && finding_has_figures(node) &&
+            strcmp(address, seen->address) == 0 && slot_set_count(&both) == seen->slots &&
+            lost_keys_crc_slots(&both) == seen->slots_crc)
+            return node;
+    }
+    return NULL;
+}
+
 int64_t last_seen_count_forgotten(const struct model *model, const struct slot_set *slots)
 {
     struct error error;
     json_t *all = state_file_read(last_seen_file, &error), *entry;
     json_t *cluster = last_seen_find_cluster(all, model);
     const char *key;
-    int64_t keys = 0;
+    int64_t keys = -1;
     json_object_foreach(all, key, entry)
     {
         struct model_last_seen seen = last_seen_parse_former(model, cluster, key, entry);
-        if (seen.slots > 0 && !seen.is_replica && seen.first_slot < SLOT_COUNT &&
-            slot_set_has(slots, seen.first_slot))
-            keys += recovery_count_unexpired(&seen, client_wall_clock() - seen.wall);
+        if (seen.slots == 0 || seen.is_replica || seen.first_slot >= SLOT_COUNT)
+            continue;
+        int64_t unexpired = recovery_count_unexpired(&seen, client_wall_clock() - seen.wall);
+        const struct model_node *same = last_seen_find_under_new_id(model, &seen, slots);
+        if (same != NULL && seen.keys > 0 && !lost_keys_are_more(seen.keys, same->figures.keys))
+            keys = MAX(keys, 0);
+        else if (unexpired > 0 && slot_set_has(slots, seen.first_slot))
+            keys = MAX(keys, 0) + unexpired;
     }
     json_decref(all);
     return keys;

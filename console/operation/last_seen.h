@@ -30,7 +30,8 @@ void last_seen_save_abandoned(
 void last_seen_save_warning(struct model *model, const struct node_id *node, const char *format,
     ...) __attribute__((format(printf, 3, 4)));
 /* How many keys without an expiry the former members of the cluster had when they were last seen
- * with some of these slots. Reads the file. */
+ * with some of these slots; -1 if that isn't known. Returns 0 if their owner is back under a new ID
+ * with its keys, so that these slots were empty. Reads the file. */
 int64_t last_seen_count_forgotten(const struct model *model, const struct slot_set *slots);
 
 /* Fails if the last update of this model could not read the file. */

@@ -226,7 +226,7 @@ static bool plan_repair_finds_keys(const struct repair *repair)
     }
     int64_t expected = served > 0 ? others * slot_set_count(slots) / served : 0;
     int64_t seen = last_seen_count_forgotten(model, slots);
-    expected = seen > 0 ? seen : expected < FEW ? 0 : expected;
+    expected = seen >= 0 ? seen : expected < FEW ? 0 : expected;
     int64_t lost = plan_repair_count_last_seen(model, slots); /* this count may be outdated */
     expected = lost > expected ? lost : expected;
     if (found * SHARE >= expected)

@@ -540,3 +540,29 @@ Test(console_nodes_conf, an_empty_node_of_an_unknown_shard_is_removed, CASE_TEST
     cr_expect(slotctl_printed("if it has no keys or is gone for good"), "%s", slotctl_output);
     wait_until(FINDING_LIMIT_MS, slotctl("-p %d --yes remove %s", port, id) == 0);
 }
+
+/* The node claims the slots in which it has keys. The others were empty. */
+static void the_empty_slots_of_a_node_with_a_new_id_are_no_loss(void)
+{
+    enum { KEYS = 6000 };
+    struct cluster *cluster = cluster_start(3, 0, "");
+    struct node *node = cluster->nodes[0];
+    int port = node_port(cluster->nodes[1]);
+    const char *id = scratch_printf("%s", node_id(node));
+    cluster_fill(cluster, "key:", KEYS);
+    save(node);
+    slotctl("-p %d check", port);
+    restart_without_nodes_conf(node);
+    for (int i = 1; i < cluster->count; i++)
+        node_expect(cluster->nodes[i], "OK", "CLUSTER FORGET %s", id);
+    node_expect(node, "OK", "CLUSTER MEET 127.0.0.1 %d", port);
+    wait_until(FINDING_LIMIT_MS, cluster_sees(cluster->nodes[1], node, "master") &&
+                                     cluster_sees(cluster->nodes[2], node, "master") &&
+                                     cluster_sees(node, cluster->nodes[2], "master"));
+    expect_found(port, "slots-without-owner", "problem", "no owner");
+    cr_expect_eq(slotctl("-p %d --yes fix --accept-loss all", port), 0, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("has given up"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d check", port), 0, "%s", slotctl_output);
+    cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
+}
+TEST_BOTH(console_nodes_conf, the_empty_slots_of_a_node_with_a_new_id_are_no_loss, CASE_TEST)

@@ -371,7 +371,7 @@ static struct model_node *come_back(const char *info)
             .replid = "old",
             .offset = 100,
             .first_slot = lost_keys_first_slot(node),
-            .slots_crc = lost_keys_crc_slots(node),
+            .slots_crc = lost_keys_crc_slots(&node->slots),
             .slots = node->slot_count };
     }
     fake_cluster_say(model, 7001, scratch_printf("%s\r\nuptime_in_seconds:60\r\n", info));
