@@ -50,8 +50,21 @@ static int up_choose_range(struct up *up, size_t existing, int64_t first)
     return CLI_DONE;
 }
 
+/* Whether one of the folder's nodes has been a member of a cluster. */
+static bool up_has_member(const struct up *up, size_t existing)
+{
+    size_t known = 0;
+    for (size_t i = 0; i < existing && known < 2; i++) {
+        struct topology topology = {};
+        local_read_topology(up->dir, up->ports[i], &topology);
+        known = topology.count;
+        topology_free(&topology);
+    }
+    return known > 1;
+}
+
 /* Without --port and --nodes, the command applies to the nodes in the folder, if it has enough for
- * a cluster. */
+ * a cluster or what is left of one. */
 static int up_read_options(struct up *up, const struct cli_arguments *arguments)
 {
     struct cli *cli = up->cli;
@@ -63,7 +76,8 @@ static int up_read_options(struct up *up, const struct cli_arguments *arguments)
         return cli_fail(cli, CLI_USAGE, "up needs --dir DIR: the directory for the nodes' files");
     if (!local_list(up->dir, up->ports, &existing, &error))
         existing = 0;
-    bool is_as_in_folder = existing >= 3 && values[UP_PORT] == NULL && values[UP_NODES] == NULL;
+    bool is_as_in_folder = values[UP_PORT] == NULL && values[UP_NODES] == NULL &&
+                           (existing >= 3 || up_has_member(up, existing));
     int64_t first = existing > 0 ? up->ports[0] : DEFAULT_PORT;
     up->count = is_as_in_folder ? (int64_t)existing : DEFAULT_NODES;
     up->replicas = up->count < DEFAULT_NODES ? 0 : DEFAULT_REPLICAS;
@@ -74,7 +88,7 @@ static int up_read_options(struct up *up, const struct cli_arguments *arguments)
         return CLI_USAGE;
     up->adds_nodes = up->count > (int64_t)existing;
     long long least = 3 * (up->replicas + 1);
-    if (up->count < least) {
+    if (up->count < least && (!is_as_in_folder || existing >= 3)) {
         return cli_fail(cli, CLI_USAGE,
             "%lld nodes with %lld replica%s per primary make fewer than 3 primaries: use at least "
             "--nodes %lld%s",

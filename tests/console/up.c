@@ -547,6 +547,18 @@ Test(console_up, a_missing_node_does_not_make_up_create_another_cluster)
         "%s", slotctl_output);
 }
 
+Test(console_up, two_nodes_that_are_left_of_three_do_not_become_six, CASE_TEST)
+{
+    int port = port_reserve_row(3);
+    cr_assert_eq(slotctl("up --dir nodes --nodes 3 --replicas 0 --port %d --server '%s'", port,
+                     server_path()),
+        0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("down --dir nodes --yes"), 0, "%s", slotctl_output);
+    shell_run(20000, NULL, "rm -r nodes/%d", port);
+    cr_expect(slotctl("up --dir nodes --dry-run") == 0 && slotctl_printed("start 2 nodes"), "%s",
+        slotctl_output);
+}
+
 Test(console_up, a_running_replica_in_another_folder_is_not_emptied, LONG_TEST)
 {
     setenv("SERVER", "redis-server", 1);
