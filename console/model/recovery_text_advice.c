@@ -36,7 +36,7 @@ static bool recovery_is_covered(const struct model *model, int index, int primar
                !model_node_may_lack_writes(other) && recovery_has_followed(node, other));
 }
 
-/* Why that primary probably lacks some of it, as the end of a sentence; NULL: nothing suggests
+/* Why that primary may lack some of it, as the end of a sentence; NULL: nothing suggests
  * that. */
 static const char *recovery_explain_lack(const struct model *model, int index, int primary)
 {
@@ -57,8 +57,7 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
     int64_t branch = recovery_find_branch(other).offset;
     int64_t beyond = model_shards_offset(model, &node->id) + 1 - branch;
     if (!node->replica && branch > 0 && beyond > 0 && !heartbeat_may_explain(beyond))
-        return "took over at a lower replication offset and probably lacks some of this node's "
-               "writes";
+        return "took over at a lower replication offset and may lack some of this node's writes";
     if (model_node_has_skipped_writes(other))
         return "has rejected replicated commands";
     if (other->unsynced_by != 0)

@@ -801,7 +801,7 @@ Test(loss_reports, the_files_of_a_primary_with_an_outdated_successor_are_copied,
     node_kill(primary);
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     wait_until(20000, slotctl("-p %d check", node_port(other)) >= 0 &&
-                          slotctl_printed("probably lacks some of this node's writes"));
+                          slotctl_printed("may lack some of this node's writes"));
 }
 
 /* Redis 7.0 skips HSETEX, but counts it in its offset. */
