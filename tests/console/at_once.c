@@ -41,6 +41,10 @@ static const struct at_once others[] = {
         { "slotctl rebalance --weight $B=1.1 --yes",
             "wait_for_moves; slotctl rebalance --weight $A=1.1 --yes" },
         true },
+    { "a reshard and a rebalance",
+        { "slotctl reshard --to $B --range 0-199 --yes",
+            "wait_for_moves; slotctl rebalance --weight $C=1.05 --yes" },
+        true },
     { "slotctl and redis-cli",
         { "slotctl reshard --to $B --range 0-199 --yes",
             "redis-cli --cluster reshard 127.0.0.1:$A --cluster-from $B_ID --cluster-to $C_ID "
@@ -70,7 +74,7 @@ static const char *const kinds[][2] = {
     { "slotctl failover $R --yes", "slotctl failover $A --yes" },
     { "slotctl add 127.0.0.1:$NEW --yes", "slotctl add 127.0.0.1:$NEW --to $A --yes" },
     { "slotctl remove $R --yes", "slotctl remove $R --yes" },
-    { "slotctl fix --yes", "slotctl fix --yes" },
+    { "slotctl fix --yes", "slotctl fix --yes" }, /* see open_last_slot */
     /* Two of these that cross lose keys of Redis and Valkey, without slotctl. */
     { "redis-cli --cluster reshard 127.0.0.1:$A --cluster-from $B_ID --cluster-to $C_ID "
       "--cluster-slots 200 --cluster-yes | grep -v Moving",
@@ -823,6 +827,17 @@ static void shrink_second_shard(struct cluster *cluster)
     cluster_wait_ok(cluster, LIMIT_MS);
 }
 
+/* Leaves a move from C to A unfinished, so that fix has keys to move. */
+static void open_last_slot(struct cluster *cluster)
+{
+    struct node *a = cluster->nodes[0], *c = cluster->nodes[2];
+    unsigned slot = SLOT_COUNT - 1;
+    while (node_integer(c, "CLUSTER COUNTKEYSINSLOT %u", slot) == 0)
+        slot--;
+    node_expect(a, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, node_id(c));
+    node_expect(c, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot, node_id(a));
+}
+
 static void run_pair(const struct at_once *pair, int hosts)
 {
     struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
@@ -831,6 +846,8 @@ static void run_pair(const struct at_once *pair, int hosts)
     set_port("R", cluster_replica_of(cluster, cluster->nodes[0]));
     set_port("NEW", cluster_add_node(cluster, NULL));
     cluster_fill(cluster, "key:", KEYS);
+    if (strstr(pair->commands[0], " fix ") != NULL || strstr(pair->commands[1], " fix ") != NULL)
+        open_last_slot(cluster);
     run_at_once(cluster, pair, hosts);
     nodes_end();
     nodes_begin();
@@ -838,15 +855,21 @@ static void run_pair(const struct at_once *pair, int hosts)
 
 static void run_every_pair(int hosts)
 {
-    enum { KINDS = sizeof kinds / sizeof *kinds };
+    enum { KINDS = sizeof kinds / sizeof *kinds, MOVING_KINDS = 2 };
     for (int first = 0; first < KINDS; first++) {
         for (int second = first; second < KINDS; second++) {
             char name[400];
             snprintf(name, sizeof name, "%s, and %s, from %d hosts", kinds[first][0],
                 kinds[second][1], hosts);
+            struct at_once pair = { name, { kinds[first][0], kinds[second][1] }, true };
             if (first < KINDS - 1 || server_is_slotd())
-                run_pair(
-                    &(struct at_once){ name, { kinds[first][0], kinds[second][1] }, true }, hosts);
+                run_pair(&pair, hosts);
+            if (first < MOVING_KINDS) { /* and again, with the first operation under way */
+                char later[400];
+                snprintf(later, sizeof later, "wait_for_moves; %s", kinds[second][1]);
+                pair.commands[1] = later;
+                run_pair(&pair, hosts);
+            }
         }
     }
 }

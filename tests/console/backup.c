@@ -523,6 +523,28 @@ Test(console_backup, redis_nodes_in_one_directory_are_copied_one_at_a_time, CASE
     cr_expect_eq(cluster_count_wrong(cluster, "k", 3000), 0);
 }
 
+/* No server writes a type that slotctl doesn't know, so the file that Redis is about to send is
+ * replaced with an edited one. */
+Test(console_backup, values_of_an_unknown_type_are_copied_unchanged, LONG_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct node *node = node_start_owner("repl-diskless-sync no\nrdbchecksum no\n");
+    const char *backup = scratch_printf("-p %d --yes backup", node_port(node));
+    int status;
+    node_expect(node, "OK", "SET future value");
+    cr_assert_eq(slotctl("%s first", backup), 0, "%s", slotctl_output);
+    shell_run(20000, NULL, "sed 's/\\x00\\x06future/\\x63\\x06future/' first/*.rdb > edited");
+    node_expect(node, "OK", "CONFIG SET rdb-key-save-delay 3000000");
+    pid_t pid = slotctl_start(
+        scratch_path("output"), scratch_printf("%s %s", backup, scratch_path("second")));
+    wait_until(20000, shell_run(20000, NULL, "f=$(ls %s*.rdb) && rm $f && cp edited $f",
+                          node_path(node, "temp-")) == 0);
+    waitpid(pid, &status, 0);
+    const char *output = file_read(scratch_path("output"), NULL);
+    cr_expect(status == 0 && strstr(output, "doesn't know (99)") != NULL, "%s", output);
+    cr_expect_eq(shell_run(20000, NULL, "cmp edited second/*.rdb"), 0);
+}
+
 /* Only files of over 32 MB are synced before they are complete. */
 Test(console_backup, fails_if_an_early_sync_fails, CASE_TEST)
 {

@@ -89,8 +89,8 @@ static void replace_replica_by_old_server(struct shard *shard)
             0);
 }
 
-/* The shards get the combinations from `first` on. Twelve in a row are all of them. */
-static void prepare(int first)
+/* The shards get the combinations from `first` on, `step` apart. Twelve in a row are all of them. */
+static void prepare(int first, int step)
 {
     cluster = cluster_start(SHARDS, 1,
         "cluster-node-timeout 1000\ncluster-replica-no-failover yes\n"
@@ -100,8 +100,8 @@ static void prepare(int first)
         struct shard *shard = &shards[i];
         *shard = (struct shard){ .primary = cluster->nodes[i],
             .replica = cluster->nodes[SHARDS + i],
-            .saving = (enum saving)((first + i) % SAVINGS),
-            .copy = (enum copy)((first + i) % COPIES) };
+            .saving = (enum saving)((first + i * step) % SAVINGS),
+            .copy = (enum copy)((first + i * step) % COPIES) };
         wait_until(20000, node_in_sync(shard->replica, shard->primary));
         if (shard->copy == COPY_UNREADABLE)
             replace_replica_by_old_server(shard);
@@ -149,13 +149,17 @@ static void start_again(struct shard *shard, const char *advice)
     shard->is_down = false;
 }
 
-/* Makes the replica take over, and accepts the reported loss for these slots alone. */
+/* Runs the advised command as it is printed. If that asks for --accept-loss, adds the option for
+ * these slots alone. */
 static void fix(const char *advice, const json_t *finding)
 {
-    const char *command = strstr(advice, "slotctl -h");
+    const char *command = strstr(advice, "slotctl -h"),
+               *slots = slotctl_json_text(finding, "slots");
     cr_assert_not_null(command, "%s", advice);
-    slotctl("%s --yes --accept-loss %s", command + strlen("slotctl "),
-        slotctl_json_text(finding, "slots"));
+    command += strlen("slotctl ");
+    slotctl("%s --yes", command);
+    if (slotctl_printed(scratch_printf("--accept-loss %s", slots)))
+        slotctl("%s --yes --accept-loss %s", command, slots);
 }
 
 /* Does what the advice says for this shard. */
@@ -254,7 +258,7 @@ static int count_missing(struct node *owner, const redisReply *keys)
 
 static void recover(int first, int primaries)
 {
-    prepare(first);
+    prepare(first, 1);
     fail(primaries);
     expect_maintenance_to_be_refused();
     wait_until(60000, follow_all());
@@ -307,6 +311,30 @@ Test(console_recovery, one_primary_that_saves_nothing_is_lost, LONG_TEST)
 {
     recover(0, 1);
 }
+
+/* Whoever starts the two primaries again loses both shards. */
+static void fix_promotes_the_replicas_of_primaries_that_save_nothing(void)
+{
+    prepare(0, 0);
+    int port = node_port(shards[2].primary);
+    fail(2);
+    expect_found(port, "slots-not-served", "problem", "are not served");
+    for (int i = 0; i < 2; i++)
+        cr_expect(slotctl_printed(scratch_printf("et %d take over before you start %d",
+                      node_port(shards[i].replica), node_port(shards[i].primary))),
+            "%s", slotctl_output);
+    /* Only a console that was running knows that they had no append-only file. */
+    cr_expect(slotctl("-p %d --yes fix", port) == 1 && slotctl_printed("--accept-loss 0-5460"),
+        "%s", slotctl_output);
+    slotctl("-p %d --yes fix --accept-loss 0-10921", port);
+    for (int i = 0; i < 2; i++) {
+        cr_assert(node_has_role(shards[i].replica, "master"), "%s", slotctl_output);
+        start_again(&shards[i], "");
+        wait_until(60000, has_settled(&shards[i]));
+        cr_expect_eq(count_missing(shards[i].replica, shards[i].keys), 0);
+    }
+}
+TEST_BOTH(console_recovery, fix_promotes_the_replicas_of_primaries_that_save_nothing, CASE_TEST)
 
 Test(console_recovery, all_primaries_of_redis_are_lost, LONG_TEST)
 {

@@ -586,6 +586,8 @@ Test(last_copy_primary, primary_that_has_lost_its_whole_disk_is_replaced, CASE_T
     node_launch(primary);
     wait_until(40000, node_has_role(replica, "master"));
     cr_expect_eq(node_integer(replica, "DBSIZE"), keys);
+    /* It has a new ID, and knows no other node. */
+    cr_expect(strstr(node_text(primary, "CLUSTER INFO"), "cluster_slots_assigned:0\r") != NULL);
 }
 
 /* A host that is reset closes no connection. Here the next retransmission, which may be far in the
