@@ -517,7 +517,10 @@ static void node_on_end(struct client_node *node, const char *why)
         client_tls_explain(tls, node->stream, node->answered, &error))
         node_fail_all(node, CLIENT_NO_TLS, error.text);
     else if (tls == NULL && node->state >= AUTHENTICATING && !node->answered)
-        node_fail(node, "%s before replying; if this port uses TLS, add --tls", why);
+        node_fail(node,
+            "%s before replying; if this port uses TLS, add --tls. Otherwise, the node may have "
+            "reached maxclients",
+            why);
     else
         node_fail(node, "%s", why);
 }

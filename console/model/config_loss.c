@@ -52,7 +52,7 @@ static bool config_loss_affects_sync(const struct model *model, int primary, con
     for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
         if (strncmp(directive, prefixes[i], strlen(prefixes[i])) == 0)
             return true;
-    if (strcmp(directive, "maxclients") == 0)
+    if (strcmp(directive, "maxclients") == 0 || strcmp(directive, "timeout") == 0)
         return recovery_is_shielded_by_maxclients(model, primary);
     if (strcmp(directive, "save") == 0 || strcmp(directive, "stop-writes-on-bgsave-error") == 0 ||
         strcmp(directive, "appendonly") == 0)

@@ -53,5 +53,8 @@ json_t *findings_to_json(const struct findings *findings);
 
 /* What to do about a node that announces a wrong address to clients. */
 extern const char findings_announce_advice[];
+/* Sets the advice for a primary at maxclients whose replica may lose writes once it can connect. */
+void findings_advise_on_full_primary(
+    struct finding *finding, const struct model *model, int primary);
 
 #endif

@@ -33,6 +33,16 @@ static void findings_add_full(
     findings_mark_rejecting(finding);
 }
 
+void findings_advise_on_full_primary(
+    struct finding *finding, const struct model *model, int primary)
+{
+    finding_advise(finding,
+        "close some client connections on %s, or raise its maxclients in a dashboard that is still "
+        "connected",
+        finding_node_name(model, primary).text);
+    recovery_backup_advise_first(finding, model, primary);
+}
+
 static void findings_find_many_clients(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
@@ -55,9 +65,7 @@ static void findings_find_many_clients(
         finding_set_repair(finding, model, REPAIR_MAXCLIENTS, MODEL_NOBODY);
         if (recovery_is_shielded_by_maxclients(model, i)) {
             finding_set_slots(finding, &node->slots);
-            finding_advise(finding, "close some client connections, or raise maxclients in a "
-                                    "dashboard that is still connected");
-            recovery_backup_advise_first(finding, model, i);
+            findings_advise_on_full_primary(finding, model, i);
         }
         if (rejected > 0)
             findings_mark_rejecting(finding);

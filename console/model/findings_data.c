@@ -286,6 +286,10 @@ static void findings_find_last_copy(
                 finding_command(model, primary).text);
             continue;
         }
+        if (primary->figures.keys > 0 && model_node_is_at_maxclients(primary)) {
+            findings_advise_on_full_primary(finding, model, index);
+            continue;
+        }
         if (is_refilled) {
             finding_advise(finding,
                 "the primary %s restarted without data, and has accepted writes since. Before you "

@@ -149,6 +149,12 @@ int64_t model_node_count_connections(const struct model_node *node)
            (counts_bus ? figures->bus_connections : 0);
 }
 
+bool model_node_is_at_maxclients(const struct model_node *node)
+{
+    return node->figures.clients_max > 0 &&
+           model_node_count_connections(node) >= node->figures.clients_max;
+}
+
 bool model_node_may_have_json(const struct model_node *node)
 {
     enum model_json json = node->figures.json;

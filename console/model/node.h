@@ -406,6 +406,7 @@ enum model_saving model_node_saving(const struct model_node *node);
 enum model_saving model_node_saving_at_restart(const struct model_node *node);
 /* How many connections count toward its maxclients. */
 int64_t model_node_count_connections(const struct model_node *node);
+bool model_node_is_at_maxclients(const struct model_node *node);
 /* Whether the node is known to be slotd. */
 bool model_node_is_slotd(const struct model_node *node);
 bool model_node_is_valkey(const struct model_node *node);

@@ -173,18 +173,29 @@ void recovery_backup_advise_first(struct finding *finding, const struct model *m
 {
     struct recovery_holder holders[RECOVERY_OTHERS_MAX];
     unsigned count = 0;
-    for (int i = 0; i < (int)model->node_count && count < RECOVERY_OTHERS_MAX; i++)
-        if ((primary == MODEL_NOBODY ||
-                node_id_equal(&model->nodes[i]->primary, &model->nodes[primary]->id)) &&
-            recovery_risks_sync(model, i))
-            holders[count++] = (struct recovery_holder){ i, RECOVERY_IN_MEMORY, false };
+    bool may_take_over = false;
+    for (int i = 0; i < (int)model->node_count && count < RECOVERY_OTHERS_MAX; i++) {
+        const struct model_node *node = model->nodes[i];
+        if ((primary != MODEL_NOBODY &&
+                !node_id_equal(&node->primary, &model->nodes[primary]->id)) ||
+            !recovery_risks_sync(model, i))
+            continue;
+        holders[count++] = (struct recovery_holder){ i, RECOVERY_IN_MEMORY, false };
+        may_take_over |= model_node_is_slotd(node);
+    }
     if (count == 0 || finding->advice[0] == '\0')
         return;
     char then[sizeof finding->advice];
     memcpy(then, finding->advice, sizeof then);
     finding_advise(finding,
-        "first %s: a replica that reconnects deletes any writes that its primary lacks. Then %s",
-        recovery_backup_describe(model, holders, count).text, then);
+        "first %s%s: a replica that reconnects deletes any writes that its primary lacks.%s "
+        "Then %s",
+        recovery_backup_describe(model, holders, count).text, recovery_backup_replace_hint,
+        may_take_over
+            ? " A slotd replica may take over instead, which undoes the primary's newer writes; "
+              "a slotd primary saves them to a file that slotctl check will name."
+            : "",
+        then);
 }
 
 /* Whether a running node of the finding's shard is known to use diskless loads. */

@@ -385,9 +385,9 @@ bool recovery_is_shielded_by_maxclients(const struct model *model, int primary)
 {
     const struct model_node *node = model->nodes[primary];
     const struct model_figures *figures = &node->figures;
-    bool is_full = model_node_count_connections(node) >= figures->clients_max ||
-                   finding_growth(node, figures->connections_rejected,
-                       node->earlier[0].connections_rejected) > 0;
+    bool is_full =
+        model_node_is_at_maxclients(node) || finding_growth(node, figures->connections_rejected,
+                                                 node->earlier[0].connections_rejected) > 0;
     return is_full && model_find_replica(model, primary, recovery_risks_sync) != MODEL_NOBODY;
 }
 

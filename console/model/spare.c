@@ -50,8 +50,7 @@ const char *spare_find_sync_obstacle(
     if (model_node_has_disk_error(node) || node->has_unsaved_conf ||
         (model_node_has_disk_error(primary) && !model_node_is_slotd(primary)))
         return "one of the two nodes has disk errors";
-    if (primary->figures.clients_max > 0 &&
-        model_node_count_connections(primary) >= primary->figures.clients_max)
+    if (model_node_is_at_maxclients(primary))
         return "the primary has reached maxclients";
     if (spare_is_denied(node, primary))
         return "the primary doesn't allow the replica's ACL user to run PSYNC";

@@ -156,6 +156,8 @@ bool plan_repair_maxclients(const struct repair *repair)
         if (!plan_repair_may_lose(repair, why.text))
             return false;
         plan_add_loss(repair->plan, "Writes that only a replica has are lost when it reconnects.");
+        plan_add_loss(
+            repair->plan, "If it takes over instead, the primary's newer writes are lost.");
     }
     int64_t limit = full->figures.clients_max;
     for (int i = 0; i < (int)model->node_count; i++)
@@ -188,7 +190,8 @@ bool plan_repair_timeout(const struct repair *repair)
             (long long)now);
     for (int i = 0; i < (int)model->node_count; i++)
         if (model->nodes[i]->contact == MODEL_ANSWERED && model->nodes[i]->member &&
-            setting_number(&model->nodes[i]->settings, SETTING_TIMEOUT, 0) == now)
+            setting_number(&model->nodes[i]->settings, SETTING_TIMEOUT, 0) == now &&
+            (model->nodes[i] == node || !model_node_is_at_maxclients(model->nodes[i])))
             plan_add_node(repair->plan, model, i);
     repair->plan->has_price = true;
     plan_note(repair->plan,

@@ -306,8 +306,7 @@ bool action_show_full_node(struct tui *tui)
         const struct finding *finding = model->findings.items[i];
         int node = model_find_id(model, &finding->node);
         if (finding->repair == REPAIR_MAXCLIENTS && node != MODEL_NOBODY &&
-            model_node_count_connections(model->nodes[node]) >=
-                model->nodes[node]->figures.clients_max) {
+            model_node_is_at_maxclients(model->nodes[node])) {
             action_show_problem(tui, finding);
             return true;
         }

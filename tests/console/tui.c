@@ -343,6 +343,28 @@ Test(tui, raises_maxclients_at_the_cost_of_a_replica_only_on_request, CASE_TEST)
     terminal_end(terminal);
 }
 
+/* The restarted primary has accepted a write, and then its replica is let in. */
+Test(tui, warns_that_a_slotd_replica_may_replace_a_full_primary, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "cluster-node-timeout 4000\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "{b}", KEYS);
+    wait_until(OPERATION_MS, node_in_sync(replica, primary));
+    node_expect(replica, "OK",
+        "CONFIG SET masteruser nobody masterauth wrong cluster-replica-no-failover yes");
+    node_kill(primary);
+    node_launch(primary);
+    wait_until(OPERATION_MS, strcmp(node_text(primary, "SET {b}new 1"), "OK") == 0);
+    struct terminal *terminal =
+        terminal_start(400, 40, "", "%s -p %d", console_path(), node_port(primary));
+    terminal_wait(terminal, SHOW_MS, "will delete its keys");
+    node_expect(primary, "OK", "CONFIG SET maxclients 1");
+    press(terminal, "Enter", "raise its maxclients"); /* redis-cli --rdb couldn't connect */
+    terminal_wait(terminal, SHOW_MS, "--replace");
+    terminal_wait(terminal, SHOW_MS, "may take over instead");
+    terminal_end(terminal);
+}
+
 Test(tui, marks_a_range_with_arrows)
 {
     struct cluster *cluster = start_cluster();

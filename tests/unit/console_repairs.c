@@ -1247,6 +1247,13 @@ Test(console_repairs, plan_limits_by_what_grows)
         model, fake_cluster_finding(model, "full-syncs-repeat"), NULL, &error));
     node->figures.memory_max = 0;
     cr_expect_str_eq(planned_value("clients-growing", "timeout"), "81", "it is full in 160 s");
+    struct model_node *full = model->nodes[fake_cluster_find(model, 7003)];
+    struct plan plan;
+    full->figures.clients = full->figures.clients_max = 10; /* it would refuse the connection */
+    cr_assert(
+        plan_repair(model, fake_cluster_finding(model, "clients-growing"), NULL, &plan, &error));
+    cr_expect_eq(plan.node_count, model->node_count - 1);
+    plan_free(&plan);
     setting_keep(&node->settings, BYTES("timeout"), BYTES("81"));
     fake_cluster_update(model);
     cr_expect_null(fake_cluster_finding(model, "clients-growing"));
