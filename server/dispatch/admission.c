@@ -82,12 +82,9 @@ static void admission_refuse_unknown(const struct request *request, struct reply
 {
     const struct bytes *argv = request->argv;
     if (request->container) {
-        const struct command_entry *container = request->container;
-        char upper[sizeof(container->name)];
-        size_t i = 0;
-        for (; container->name[i]; i++)
-            upper[i] = (char)toupper((unsigned char)container->name[i]);
-        upper[i] = '\0';
+        char upper[128] = ""; /* the name that was sent, because the command may be renamed */
+        for (size_t i = 0; i < argv[0].len && i < sizeof upper - 1; i++)
+            upper[i] = (char)toupper((unsigned char)argv[0].data[i]);
         reply_error(reply, "unknown subcommand '%.*s'. Try %s HELP.",
             (int)(argv[1].len < 128 ? argv[1].len : 128), argv[1].data, upper);
         return;

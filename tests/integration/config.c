@@ -64,6 +64,7 @@ Test(config, rename_command_applies_only_to_clients)
     node_expect(node, "OK", "put a b");
     node_expect(node, "-ERR wrong number of arguments for 'set' command", "PUT a");
     node_expect(node, "[maxmemory, 0]", "S3CRET GET maxmemory");
+    node_expect(node, "-ERR unknown subcommand 'x'. Try S3CRET HELP.", "s3cret x");
     node_expect(node, "[]", "COMMAND LIST FILTERBY pattern keys");
     node_expect(node, "[set]", "COMMAND LIST FILTERBY pattern set");
     node_expect(node, "[(nil)]", "COMMAND INFO keys");
