@@ -128,7 +128,7 @@ struct operation {
         json_t *codes; /* owned; the code of the target's libraries, by name; NULL: not asked yet */
         bool has_loaded;  /* the missing ones were sent */
         bool are_lacking; /* at the end, the target may lack some, or have other code for them */
-        void (*next)(struct operation *operation);
+        void (*next)(struct operation *operation, const char *refusal);
     } libraries;
 
     struct step_save save;
@@ -310,9 +310,10 @@ void step_setup_undo(struct operation *operation); /* ends a cancelled create */
 /* Makes one node of the plan meet another. */
 void step_setup_introduce(
     struct operation *operation, int node, int other, step_on_reply *on_reply);
-/* Copies the function libraries that the step's node lacks from its peer, and then calls next. Ends
- * the operation instead if that fails, and the peer is about to lose them. */
-void step_libraries_copy(struct operation *operation, void (*next)(struct operation *operation));
+/* Copies the function libraries that the step's node lacks from its peer, and then calls next.
+ * `refusal` is NULL unless that has failed, and a move could make the peer lose them. */
+void step_libraries_copy(
+    struct operation *operation, void (*next)(struct operation *operation, const char *refusal));
 void step_command(struct operation *operation);
 void step_command_fail(struct operation *operation, int node, const char *error);
 void step_save(struct operation *operation);

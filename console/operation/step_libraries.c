@@ -3,9 +3,10 @@
  * loads, because another part of the operation may have loaded the same ones. */
 #include "common/text.h"
 #include "console/client/reply.h"
+#include "console/model/guard.h"
 #include "console/model/model.h"
 #include "console/model/permission.h"
-#include "console/operation/step.h"
+#include "console/operation/step_move.h"
 
 /* The text that follows this name in a library's entry; empty if there is none. */
 static struct bytes step_libraries_field(const redisReply *library, const char *name)
@@ -23,26 +24,47 @@ static void step_libraries_list(struct operation *operation, int node, step_on_r
     step_ask_words(operation, node, on_reply, NULL, "FUNCTION", "LIST", "WITHCODE", NULL);
 }
 
+static void step_libraries_continue(struct operation *operation)
+{
+    operation->libraries.next(operation, NULL);
+}
+
+/* Without slots, the source of a move may become a replica, and lose its libraries. */
+static bool step_libraries_are_at_risk(const struct operation *operation)
+{
+    const struct plan_step *step = step_current(operation);
+    const struct model *model = operation->options.model;
+    if (step->kind != PLAN_MOVE || operation->plan.kind == PLAN_REPAIR)
+        return false;
+    const struct plan_node *source = &operation->plan.nodes[step->peer];
+    int index = model_find_id(model, &source->id);
+    return source->slots_after == 0 || operation->move->last.is_pending ||
+           (index != MODEL_NOBODY && guard_may_empty(model, index, step->slots));
+}
+
 /* why: NULL if the target has all libraries. */
 static void step_libraries_end(struct operation *operation, const char *why)
 {
     const struct plan_step *step = step_current(operation);
     const char *source = step_node_name(operation, step->peer);
-    /* Without slots, the source may become a replica of the target, and lose its libraries. */
-    bool loses = step->kind == PLAN_MOVE && operation->plan.kind != PLAN_REPAIR &&
-                 operation->plan.nodes[step->peer].slots_after == 0;
+    struct error refusal;
     operation->libraries.are_lacking |= why != NULL;
-    if (why != NULL && loses) {
-        step_end(operation, OPERATION_FAILED,
-            "%s would give up its last slots, but its function libraries can't be copied to %s: "
-            "%.250s. Load the same code on both nodes, or delete them on %s with FUNCTION DELETE",
-            source, step_node_name(operation, step->node), why, source);
+    if (why != NULL && step_libraries_are_at_risk(operation)) {
+        error_set(&refusal,
+            "%s would give up %s, but its function libraries can't be copied to %s: %.200s. Load "
+            "the same code on both nodes, or delete them on %s with FUNCTION DELETE",
+            source,
+            operation->plan.nodes[step->peer].slots_after == 0
+                ? "its last slots"
+                : "its highest slot, and could then be emptied by another move",
+            step_node_name(operation, step->node), why, source);
+        operation->libraries.next(operation, refusal.text);
         return;
     }
     if (why != NULL)
         step_log(operation, "not all function libraries of %s were copied to %s: %s", source,
             step_node_name(operation, step->node), why);
-    step_later(operation, 0, operation->libraries.next);
+    step_later(operation, 0, step_libraries_continue);
 }
 
 static int64_t step_libraries_count(const struct operation *operation, int node)
@@ -128,11 +150,12 @@ static void step_libraries_on_target(
     step_libraries_list(operation, step_current(operation)->peer, step_libraries_on_source);
 }
 
-void step_libraries_copy(struct operation *operation, void (*next)(struct operation *operation))
+void step_libraries_copy(
+    struct operation *operation, void (*next)(struct operation *operation, const char *refusal))
 {
     const struct plan_step *step = step_current(operation);
     if (step_libraries_count(operation, step->peer) <= 0) {
-        next(operation);
+        next(operation, NULL);
         return;
     }
     operation->libraries.next = next;

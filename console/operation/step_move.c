@@ -324,9 +324,11 @@ static bool step_move_follows_arrival(
  * believes them, and deletes the keys. And two nodes that have received slots at the same time may
  * have the same epoch, so that one is about to take a new one. TCP may hold bus messages back for
  * up to 200 ms. */
-static void step_move_wait_for_gossip(struct operation *operation)
+static void step_move_wait_for_gossip(struct operation *operation, const char *refusal)
 {
-    if (step_move_follows_arrival(operation, step_current(operation)))
+    if (refusal != NULL)
+        step_end(operation, OPERATION_FAILED, "%s", refusal);
+    else if (step_move_follows_arrival(operation, step_current(operation)))
         step_later(operation, GOSSIP_MS, step_move_look_for_others);
     else
         step_move_look_for_others(operation);

@@ -3,6 +3,7 @@
  * move, been paused, or simply been slow. So the guard decides again immediately before the last
  * slot of the step leaves, if that can empty the source (see guard_may_empty). The keys of all its
  * moves are compared first, because the files of the source may have the last copy of lost ones.
+ * Function libraries are copied again, too.
  *
  * With MIGRATE, that slot moves alone. It is checked before it is opened, and again before it gets
  * its new owner. In an atomic move, the last batch is checked before it begins. */
@@ -66,7 +67,10 @@ static void step_last_on_guarded(struct operation *operation, const char *refusa
             source);
         refusal = error.text;
     }
-    step_last_on_decided(operation, refusal);
+    if (refusal == NULL && operation->plan.kind != PLAN_REPAIR)
+        step_libraries_copy(operation, step_last_on_decided);
+    else
+        step_last_on_decided(operation, refusal);
 }
 
 static void step_last_compare(struct operation *operation);

@@ -138,12 +138,17 @@ static void step_setup_send_meet(struct operation *operation)
     step_setup_introduce(operation, step->node, step->peer, step_setup_on_done);
 }
 
+static void step_setup_on_libraries(struct operation *operation, const char *refusal)
+{
+    step_setup_send_meet(operation); /* only a move is refused */
+}
+
 /* A replica gets the function libraries with its primary's data. */
 static void step_setup_meet(struct operation *operation, const struct plan_step *step)
 {
     const struct plan_node *node = &operation->plan.nodes[step->node];
     if (operation->plan.kind == PLAN_ADD && node->primary && node->slots_after == 0)
-        step_libraries_copy(operation, step_setup_send_meet);
+        step_libraries_copy(operation, step_setup_on_libraries);
     else
         step_setup_send_meet(operation);
 }
