@@ -223,19 +223,6 @@ static int findings_find_best_copy(const struct model *model, int primary, bool 
     return best;
 }
 
-/* However the shard is recovered, the primary will overwrite its RDB file. */
-static void findings_advise_on_unloaded_rdb(
-    struct finding *finding, const struct model *model, int primary)
-{
-    char then[sizeof finding->advice];
-    memcpy(then, finding->advice, sizeof then);
-    if (recovery_may_have_unloaded_rdb(model->nodes[primary]))
-        finding_advise(finding,
-            "copy the RDB file of %s now, if there is one: the node didn't load it at startup, so "
-            "it may contain missing keys. Next, %s",
-            finding_node_name(model, primary).text, then);
-}
-
 /* The primary has come back without its data, and something keeps the replica from syncing with it.
  * Repairing the connection would delete the keys. */
 static void findings_find_last_copy(
@@ -286,7 +273,7 @@ static void findings_find_last_copy(
                 finding_command(model, primary).text);
             continue;
         }
-        if (primary->figures.keys > 0 && model_node_is_at_maxclients(primary)) {
+        if (model_node_is_at_maxclients(primary)) {
             findings_advise_on_full_primary(finding, model, index);
             continue;
         }
@@ -306,7 +293,7 @@ static void findings_find_last_copy(
                       "These then exist only in the copy, until you restore it into a primary that "
                       "runs the same server as the replica. ",
                 finding->name);
-            findings_advise_on_unloaded_rdb(finding, model, index);
+            recovery_backup_advise_on_unloaded_rdb(finding, model, index);
             findings_add_deadline(finding, model->nodes[i]);
             continue;
         }
@@ -325,7 +312,7 @@ static void findings_find_last_copy(
                 recovery_advise_on_siblings(model, index, i).text,
                 recovery_backup_describe_memory(model, i).text,
                 finding_command(model, primary).text);
-            findings_advise_on_unloaded_rdb(finding, model, index);
+            recovery_backup_advise_on_unloaded_rdb(finding, model, index);
             findings_add_deadline(finding, model->nodes[i]);
             continue;
         }
@@ -357,7 +344,7 @@ static void findings_find_last_copy(
             recovery_advise_on_siblings(model, index, i).text, room.text,
             room.text[0] != '\0' ? ". Then, " : "", save, finding->name,
             finding_command(model, model->nodes[i]).text, finding->name, instead);
-        findings_advise_on_unloaded_rdb(finding, model, index);
+        recovery_backup_advise_on_unloaded_rdb(finding, model, index);
         findings_add_deadline(finding, model->nodes[i]);
     }
 }

@@ -169,6 +169,24 @@ struct recovery_backup recovery_backup_describe_all(
     return backup;
 }
 
+void recovery_backup_advise_on_unloaded_rdb(
+    struct finding *finding, const struct model *model, int primary)
+{
+    const struct model_node *node = model->nodes[primary];
+    bool is_known = finding_has_figures(node);
+    if (is_known ? !recovery_may_have_unloaded_rdb(node)
+                 : node->contact != MODEL_CLIENTS_FULL || node->last_seen.saving != MODEL_SAVES_AOF)
+        return;
+    char then[sizeof finding->advice];
+    memcpy(then, finding->advice, sizeof then);
+    size_t skipped = bytes_start_with(bytes_of(then), BYTES("first ")) ? strlen("first ") : 0;
+    finding_advise(finding,
+        "copy the RDB file of %s now, if there is one: %s didn't load it at startup, so it may "
+        "contain missing keys. Next, %s",
+        finding_node_name(model, primary).text,
+        is_known ? "the node" : "if the node has restarted, it", then + skipped);
+}
+
 void recovery_backup_advise_first(struct finding *finding, const struct model *model, int primary)
 {
     struct recovery_holder holders[RECOVERY_OTHERS_MAX];
@@ -196,6 +214,12 @@ void recovery_backup_advise_first(struct finding *finding, const struct model *m
               "a slotd primary saves them to a file that slotctl check will name."
             : "",
         then);
+    for (int i = 0; i < (int)model->node_count; i++)
+        if ((primary == MODEL_NOBODY || i == primary) &&
+            (finding_has_figures(model->nodes[i])
+                    ? recovery_find_last_copy(model, i)
+                    : model_find_replica(model, i, recovery_risks_sync)) != MODEL_NOBODY)
+            recovery_backup_advise_on_unloaded_rdb(finding, model, i);
 }
 
 /* Whether a running node of the finding's shard is known to use diskless loads. */

@@ -627,4 +627,16 @@ Test(console_last_copy, no_other_advice_reconnects_such_a_replica_without_a_back
     primary->contact = MODEL_CLIENTS_FULL; /* so it may have been restarted since */
     findings_update(model, model->merged_at, model->merged_wall);
     expect_backup_first("clients-nearly-full", true);
+
+    primary->last_seen.saving = MODEL_SAVES_AOF;
+    findings_update(model, model->merged_at, model->merged_wall);
+    const char *copy = "copy the RDB file of 7001 now";
+    cr_expect_not_null(strstr(fake_cluster_finding(model, "clients-nearly-full")->advice, copy));
+    primary->contact = MODEL_ANSWERED;
+    fake_cluster_say(model, 7001,
+        scratch_printf(
+            "aof_enabled:1\r\nrdb_last_load_keys_loaded:0\r\n%s", scratch_printf(info, "new", 1)));
+    fake_cluster_update(model);
+    cr_expect_not_null(strstr(fake_cluster_finding(model, "clients-nearly-full")->advice, copy));
+    cr_expect_not_null(strstr(fake_cluster_finding(model, "last-copy")->advice, copy));
 }
