@@ -11,6 +11,7 @@
 #include "console/operation/plan_text.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct reshard {
     const struct model *model;
@@ -301,6 +302,18 @@ bool plan_reshard(const struct model *model, const struct plan_reshard_request *
     free(reshard.is_source);
     if (!chosen)
         return false;
+    /* A primary that gives up its last slot becomes a replica, so it must get others first. */
+    const struct model_node *to = model->nodes[reshard.to];
+    if (to->slot_count > 0 && slot_set_is_subset(&to->slots, &reshard.detoured) &&
+        strcmp(to->settings.values[SETTING_REPLICA_MIGRATION], "no") != 0) {
+        if (slot_set_is_empty(&reshard.chosen))
+            return error_set(error,
+                "%s is moving its last slots away, and would become a replica before they could "
+                "return. Move another slot to it first, or finish that move with slotctl fix",
+                finding_node_name(model, reshard.to).text);
+        plan_reshard_add_moves(model, reshard.to, &reshard.chosen, false, plan);
+        reshard.chosen = (struct slot_set){};
+    }
     plan_reshard_add_rollbacks(&reshard, plan);
     plan_reshard_add_moves(model, reshard.to, &reshard.stranded, true, plan);
     plan_reshard_add_detours(&reshard, plan);

@@ -93,6 +93,30 @@ static void killed_reshard_is_finished_or_taken_back(void)
 
 TEST_BOTH(console_interrupted, killed_reshard_is_finished_or_taken_back, VARIANT_TEST)
 
+/* That is how resume --back finds a drain that was interrupted in its last slot. */
+static void slots_return_to_a_node_whose_last_slot_is_open(void)
+{
+    enum { FIRST = SLOT_COUNT - CLUSTER_FEW_SLOTS, LAST = SLOT_COUNT - 1 };
+    struct cluster *cluster = cluster_start_nodes(2, 0, "%s", "");
+    struct node *target = cluster->nodes[0], *source = cluster->nodes[1];
+    const char *reshard = scratch_printf("-p %d --yes reshard --to", node_port(target));
+    cluster_form_unevenly(cluster, 0);
+    cluster_fill(cluster, "key:", KEYS);
+    cr_assert_eq(slotctl("%s %d --range %d-%d", reshard, node_port(target), FIRST, LAST - 1), 0,
+        "%s", slotctl_output);
+    node_expect(target, "OK", "CLUSTER SETSLOT %d IMPORTING %s", LAST, node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT %d MIGRATING %s", LAST, node_id(target));
+    cr_expect(slotctl("%s %d --range %d", reshard, node_port(source), LAST) == 1 &&
+                  slotctl_printed("Move another slot to it first"),
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("%s %d --range %d-%d", reshard, node_port(source), FIRST, LAST), 0, "%s",
+        slotctl_output);
+    slotctl_wait_clean(cluster);
+    cr_expect_eq(cluster_owner_of_slot(cluster, LAST), source);
+    cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
+}
+TEST_BOTH(console_interrupted, slots_return_to_a_node_whose_last_slot_is_open, CASE_TEST)
+
 Test(console_interrupted, a_move_outlasts_the_removal_of_its_former_target, LONG_TEST)
 {
     struct cluster *cluster = cluster_start(3, 1, "repl-diskless-sync-delay 0\n");
