@@ -192,15 +192,20 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
 }
 
 /* INFO has only the number of function libraries, not their names. */
-static bool guard_has_most_libraries(const struct model *model, const struct model_node *node)
+static bool guard_check_libraries(const struct model *model, int index, struct error *error)
 {
+    const struct model_node *node = model->nodes[index];
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *other = model->nodes[i];
         if (other != node && other->member && !other->replica && finding_has_figures(other) &&
             other->figures.libraries >= node->figures.libraries)
-            return false;
+            return true;
     }
-    return node->figures.libraries > 0;
+    return node->figures.libraries <= 0 ||
+           error_set(error,
+               "%s has function libraries that no other primary has: copy them with FUNCTION DUMP "
+               "and FUNCTION RESTORE, or delete them with FUNCTION FLUSH",
+               finding_node_name(model, index).text);
 }
 
 static bool guard_check_former_primary(const struct model *model, int index, struct error *error)
@@ -253,11 +258,7 @@ static bool guard_check_idle_primary(const struct model *model, int index, struc
             return error_set(error,
                 "slot %u is being moved to %s: wait for the reshard to end, or run slotctl fix",
                 node->view.moves[i].slot, name.text);
-    return !guard_has_most_libraries(model, node) ||
-           error_set(error,
-               "%s has function libraries that no other primary has: copy them with FUNCTION DUMP "
-               "and FUNCTION RESTORE, or delete them with FUNCTION FLUSH",
-               name.text);
+    return guard_check_libraries(model, index, error);
 }
 
 /* A move transfers only what the source has: what only its replica has would be left behind. And
@@ -490,8 +491,9 @@ static bool guard_check_follow(
     if (node->slot_count > 0 && node->view.line_count > 1)
         return error_set(error, "%s has become a primary since the plan was made",
             finding_node_name(model, request->node).text);
-    return (!node->replica && node->slot_count == 0) ||
-           guard_check_overwrite(model, request, error);
+    return !node->replica && node->slot_count == 0
+               ? guard_check_libraries(model, request->node, error)
+               : guard_check_overwrite(model, request, error);
 }
 
 /* A move raises the target's epoch, which can then beat that of its elected successor. */

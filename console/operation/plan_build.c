@@ -86,6 +86,12 @@ void plan_add_replicate(struct plan *plan, const struct model *model, int node, 
     const struct model_node *own = model->nodes[model_find_id(model, &plan->nodes[node].id)];
     bool changes_primary = own->replica && !node_id_equal(&own->primary, &plan->nodes[peer].id);
     plan_add_step(plan, PLAN_REPLICATE, node, peer);
+    if (!own->replica && own->figures.libraries > 0)
+        plan_note(plan,
+            "warning: the function libraries of %s will be replaced with those of %s; to keep "
+            "them, "
+            "first run FUNCTION DUMP",
+            plan->nodes[node].name, plan->nodes[peer].name);
     if (model_node_is_slotd(own) || own->no_failover ||
         !(changes_primary || setting_number(&own->settings, SETTING_VALIDITY_FACTOR, 0) == 0))
         return;

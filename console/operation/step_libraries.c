@@ -51,13 +51,13 @@ static void step_libraries_end(struct operation *operation, const char *why)
     operation->libraries.are_lacking |= why != NULL;
     if (why != NULL && step_libraries_are_at_risk(operation)) {
         error_set(&refusal,
-            "%s would give up %s, but its function libraries can't be copied to %s: %.200s. Load "
-            "the same code on both nodes, or delete them on %s with FUNCTION DELETE",
+            "%s would give up %s, but its function libraries can't be copied to %s: %.200s. Make "
+            "sure that both nodes have the same code, and that slotctl's user may run FUNCTION",
             source,
             operation->plan.nodes[step->peer].slots_after == 0
                 ? "its last slots"
                 : "its highest slot, and could then be emptied by another move",
-            step_node_name(operation, step->node), why, source);
+            step_node_name(operation, step->node), why);
         operation->libraries.next(operation, refusal.text);
         return;
     }
@@ -160,6 +160,7 @@ void step_libraries_copy(
     }
     operation->libraries.next = next;
     operation->libraries.has_loaded = false;
-    text_print(operation->disagreement, sizeof operation->disagreement, "it has just changed");
+    text_print(operation->disagreement, sizeof operation->disagreement,
+        "it has just changed, or FUNCTION LOAD got no reply");
     step_libraries_list(operation, step->node, step_libraries_on_target);
 }

@@ -99,13 +99,21 @@ static void step_check_source_role(struct operation *operation)
 
 /* --- Redis replaces the target's libraries, and ignores commands that fail there --- */
 
-static void step_check_libraries(struct operation *operation)
+static void step_check_on_libraries(struct operation *operation, const char *refusal)
 {
     if (operation->libraries.are_lacking)
         step_check_refuse(operation, operation->move->source,
             "would replace function libraries of the same name on the target");
     else
         step_check_continue(operation);
+}
+
+static void step_check_libraries(struct operation *operation)
+{
+    if (operation->libraries.are_lacking)
+        step_check_on_libraries(operation, NULL);
+    else
+        step_libraries_copy(operation, step_check_on_libraries);
 }
 
 static void step_check_on_commands(
@@ -487,7 +495,7 @@ static const struct {
     void (*run)(struct operation *operation);
     unsigned when;
 } step_checks[] = {
-    { step_check_libraries, CHECK_ONCE | CHECK_REDIS },
+    { step_check_libraries, CHECK_REDIS },
     { step_check_commands, CHECK_ONCE | CHECK_REDIS },
     { step_check_modules, CHECK_ONCE | CHECK_REDIS },
     { step_check_disks, 0 },

@@ -114,7 +114,9 @@ static void run_at_once(struct cluster *cluster, const struct at_once *test, int
     const char *report = slotctl_output;
     if (test->may_refuse) {
         cr_expect_null(strstr(report, "are lost"), "%s: %s", test->name, report);
-        cr_expect(getenv("EVERY_CASE") == NULL || strstr(report, "\nexit 0\n") != NULL,
+        /* Two changes of one node that begin at the same instant may both give way. */
+        cr_expect(getenv("EVERY_CASE") == NULL || strstr(report, "\nexit 0\n") != NULL ||
+                      strstr(report, "is changing this node: try again") != NULL,
             "%s: all have refused: %s", test->name, report);
         slotctl("-p %d fix --yes", cluster_first_port(cluster));
         report = scratch_printf("%s%s", report, slotctl_output);
@@ -292,6 +294,29 @@ TEST_BOTH(console_at_once, a_library_that_is_loaded_during_a_drain_is_copied, VA
 Test(console_at_once, a_drain_stops_if_the_target_has_other_code_for_that_library, CASE_TEST)
 {
     expect_late_library_to_survive(true);
+}
+
+/* An atomic migration of Redis would bring back the source's code. */
+Test(console_at_once, a_library_that_is_replaced_on_a_redis_target_stays, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    setenv("SLOTCTL_MOVE_METHOD", "atomic", 1);
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *output = scratch_path("reshard.out");
+    int port = node_port(target), status;
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "lib", "FUNCTION LOAD %s", library_returning(1));
+    node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes reshard --to %d --range 0-9", port, port));
+    wait_until(20000, file_exists(output) && strstr(file_read(output, NULL), "waiting: "));
+    node_expect(target, "lib", "FUNCTION LOAD REPLACE %s", library_returning(2));
+    node_expect(source, "OK", "CLIENT SETNAME finished");
+    waitpid(pid, &status, 0);
+    const char *text = file_read(output, NULL);
+    cr_expect(status == 0 && strstr(text, "would replace function libraries"), "%s", text);
+    node_expect(target, "2", "FCALL f 0");
 }
 
 /* Another move could take the remaining slots at the same time. */

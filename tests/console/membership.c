@@ -480,6 +480,22 @@ Test(console_membership, a_move_to_an_older_server_is_finished_after_its_upgrade
     node_expect(old[0], "[1, 2]", "MGET {b}old {b}new");
 }
 
+Test(
+    console_membership, a_node_with_the_only_copy_of_a_library_does_not_become_a_replica, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *primary = cluster->nodes[0], *idle = cluster_add_node(cluster, NULL);
+    const char *add = scratch_printf(
+        "-p %d add %s --to %d", node_port(primary), node_address(idle), node_port(primary));
+    cluster_meet_node(cluster, idle);
+    load_library(idle, "only", 1);
+    cr_expect(slotctl("%s --yes", add) == 1 && slotctl_printed("that no other primary has"), "%s",
+        slotctl_output);
+    load_library(primary, "other", 2); /* INFO doesn't show that they differ */
+    cr_expect(slotctl("%s --dry-run", add) == 0 && slotctl_printed("will be replaced with"), "%s",
+        slotctl_output);
+}
+
 static void a_removed_replica_keeps_no_function_library(void)
 {
     struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\nappendonly yes\n");

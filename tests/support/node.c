@@ -29,7 +29,7 @@
 enum {
     PORT_FIRST = 11000,
     PORT_COUNT = 5000,
-    NODES_MAX = 512,
+    NODES_MAX = 1024,
     READY_LIMIT_MS = 15000,
     STOP_LIMIT_MS = 20000,
 };
