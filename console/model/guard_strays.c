@@ -132,19 +132,13 @@ bool guard_check_inherits_moves(
     return true;
 }
 
-/* Whether the node is importing the slot, or has been named as its target. */
-static bool guard_is_target(const struct model *model, int node, unsigned slot)
-{
-    return model->slots[slot].importing_at == node || open_slots_target(model, slot) == node;
-}
-
 /* Whether the node is migrating all its slots while it imports another. No move among such nodes
  * can be finished before one of them is rolled back. */
 static bool guard_is_swapping(const struct model *model, int node)
 {
     bool imports = false;
     for (unsigned s = 0; s < SLOT_COUNT; s++)
-        imports |= guard_is_target(model, node, s);
+        imports |= open_slots_is_target(model, node, s);
     return imports && guard_may_empty(model, node, &(struct slot_set){});
 }
 
@@ -173,7 +167,7 @@ static bool guard_check_other_slots(
         if (slot_set_has(slots, s))
             continue;
         slot_set_add(&others, s);
-        if (guard_is_target(model, index, s))
+        if (open_slots_is_target(model, index, s))
             return guard_fail_importing(model, s, error);
     }
     int64_t strays = model_node_count_strays(model->nodes[index], &others);

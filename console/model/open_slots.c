@@ -178,3 +178,8 @@ bool open_slots_fail_lost_target(const struct model *model, int target, struct e
     buffer_free(&ranges);
     return false;
 }
+
+bool open_slots_is_target(const struct model *model, int node, unsigned slot)
+{
+    return model->slots[slot].importing_at == node || open_slots_target(model, slot) == node;
+}

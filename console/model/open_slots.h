@@ -27,6 +27,8 @@ bool open_slots_has_old_copy(const struct model *model, int node, unsigned slot)
 /* The primary at which the slot's move has to be finished. MODEL_NOBODY: the slot isn't open, or
  * there is no such primary any more. */
 int open_slots_target(const struct model *model, unsigned slot);
+/* Whether the node is importing the slot, or has been named as its target. */
+bool open_slots_is_target(const struct model *model, int node, unsigned slot);
 /* The primary that has the other keys of an open slot: those that aren't at its owner.
  * MODEL_NOBODY: the slot isn't open, or that primary is lost. */
 int open_slots_other_end(const struct model *model, unsigned slot);

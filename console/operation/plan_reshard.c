@@ -260,6 +260,21 @@ static void plan_reshard_add_detours(struct reshard *reshard, struct plan *plan)
     }
 }
 
+/* Fails if the target would lose its last slot in a detour, and become a replica. Other slots can't
+ * move to it first: that could empty the node which is importing this one. */
+static bool plan_reshard_check_detours(const struct reshard *reshard, struct error *error)
+{
+    const struct model_node *to = reshard->model->nodes[reshard->to];
+    return to->slot_count == 0 || !slot_set_is_subset(&to->slots, &reshard->detoured) ||
+           strcmp(to->settings.values[SETTING_REPLICA_MIGRATION], "no") == 0 ||
+           error_set(error,
+               "%s is giving up its last slots, and would become a replica before any could "
+               "return. "
+               "To keep it a primary, run slotctl config set cluster-allow-replica-migration no, "
+               "and then repeat this command",
+               finding_node_name(reshard->model, reshard->to).text);
+}
+
 static void plan_reshard_note_lost_keys(struct plan *plan, const struct model *model)
 {
     struct slot_set slots;
@@ -300,20 +315,8 @@ bool plan_reshard(const struct model *model, const struct plan_reshard_request *
     reshard.is_source = memory_alloc_zeroed(model->node_count, sizeof *reshard.is_source);
     bool chosen = plan_reshard_choose(&reshard, error);
     free(reshard.is_source);
-    if (!chosen)
+    if (!chosen || !plan_reshard_check_detours(&reshard, error))
         return false;
-    /* A primary that gives up its last slot becomes a replica, so it must get others first. */
-    const struct model_node *to = model->nodes[reshard.to];
-    if (to->slot_count > 0 && slot_set_is_subset(&to->slots, &reshard.detoured) &&
-        strcmp(to->settings.values[SETTING_REPLICA_MIGRATION], "no") != 0) {
-        if (slot_set_is_empty(&reshard.chosen))
-            return error_set(error,
-                "%s is moving its last slots away, and would become a replica before they could "
-                "return. Move another slot to it first, or finish that move with slotctl fix",
-                finding_node_name(model, reshard.to).text);
-        plan_reshard_add_moves(model, reshard.to, &reshard.chosen, false, plan);
-        reshard.chosen = (struct slot_set){};
-    }
     plan_reshard_add_rollbacks(&reshard, plan);
     plan_reshard_add_moves(model, reshard.to, &reshard.stranded, true, plan);
     plan_reshard_add_detours(&reshard, plan);

@@ -6,6 +6,7 @@
 #include "common/text.h"
 #include "console/model/guard.h"
 #include "console/model/key_count.h"
+#include "console/model/open_slots.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/step.h"
 #include <stdlib.h>
@@ -76,10 +77,24 @@ static bool step_guard_has_replies(const struct operation *operation)
     return step_has_polled(operation, operation->guard.poll, awaited);
 }
 
+/* The slots that the plan takes from the step's peer, except those that it has yet to import. It
+ * would delete their keys if this step emptied it. */
+static struct slot_set step_guard_find_leaving(
+    const struct operation *operation, const struct plan_step *step)
+{
+    struct slot_set leaving = plan_leaving_slots(&operation->plan, step->peer);
+    int peer = step_node_index(operation, step->peer);
+    for (unsigned s = 0; step->kind == PLAN_MOVE && peer != MODEL_NOBODY && s < SLOT_COUNT; s++)
+        if (!slot_set_has(step->slots, s) &&
+            open_slots_is_target(operation->options.model, peer, s))
+            slot_set_remove(&leaving, s);
+    return leaving;
+}
+
 static bool step_guard_permits(
     const struct operation *operation, const struct plan_step *step, struct error *error)
 {
-    struct slot_set leaving = plan_leaving_slots(&operation->plan, step->peer);
+    struct slot_set leaving = step_guard_find_leaving(operation, step);
     struct guard_request request = { .action = step_guards[step->kind].action,
         .node = step_node_index(operation, step->node),
         .peer = step_node_index(operation, step->peer),

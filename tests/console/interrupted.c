@@ -107,7 +107,10 @@ static void slots_return_to_a_node_whose_last_slot_is_open(void)
     node_expect(target, "OK", "CLUSTER SETSLOT %d IMPORTING %s", LAST, node_id(source));
     node_expect(source, "OK", "CLUSTER SETSLOT %d MIGRATING %s", LAST, node_id(target));
     cr_expect(slotctl("%s %d --range %d", reshard, node_port(source), LAST) == 1 &&
-                  slotctl_printed("Move another slot to it first"),
+                  slotctl_printed("cluster-allow-replica-migration no"),
+        "%s", slotctl_output);
+    cr_assert_eq(
+        slotctl("-p %d --yes config set cluster-allow-replica-migration no", node_port(target)), 0,
         "%s", slotctl_output);
     cr_expect_eq(slotctl("%s %d --range %d-%d", reshard, node_port(source), FIRST, LAST), 0, "%s",
         slotctl_output);
@@ -116,6 +119,31 @@ static void slots_return_to_a_node_whose_last_slot_is_open(void)
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
 }
 TEST_BOTH(console_interrupted, slots_return_to_a_node_whose_last_slot_is_open, CASE_TEST)
+
+/* The plan finishes the move of the node's only slot before that of the slot that it imports. */
+Test(console_interrupted, a_reshard_does_not_empty_a_node_that_is_still_importing, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *third = cluster->nodes[0], *owner = cluster->nodes[1],
+                *small = cluster_add_node(cluster, NULL);
+    unsigned slot = slot_of_key(BYTES("a"));
+    const char *reshard = scratch_printf("-p %d --yes reshard --to", node_port(third));
+    cluster_meet_node(cluster, small);
+    cluster_wait_ok(cluster, 20000);
+    cr_assert_eq(
+        slotctl("%s %d --range %u", reshard, node_port(small), slot + 1), 0, "%s", slotctl_output);
+    node_expect(small, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot, node_id(owner));
+    node_expect(owner, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot, node_id(small));
+    node_expect(small, "OK", "ASKING");
+    node_expect(small, "OK", "SET a 1");
+    node_expect(owner, "OK", "CLUSTER SETSLOT %u IMPORTING %s", slot + 1, node_id(small));
+    node_expect(small, "OK", "CLUSTER SETSLOT %u MIGRATING %s", slot + 1, node_id(owner));
+    cr_expect(slotctl("%s %d --range %u-%u", reshard, node_port(third), slot, slot + 1) == 1 &&
+                  slotctl_printed("must keep its highest slot"),
+        "%s", slotctl_output);
+    cr_expect(node_has_role(small, "master") && node_integer(small, "DBSIZE") == 1);
+}
 
 Test(console_interrupted, a_move_outlasts_the_removal_of_its_former_target, LONG_TEST)
 {
