@@ -191,8 +191,7 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
                      "starting it can lose keys");
 }
 
-/* INFO has only the number of function libraries, not their names. */
-static bool guard_check_libraries(const struct model *model, int index, struct error *error)
+bool guard_check_libraries(const struct model *model, int index, struct error *error)
 {
     const struct model_node *node = model->nodes[index];
     for (size_t i = 0; i < model->node_count; i++) {
@@ -491,9 +490,8 @@ static bool guard_check_follow(
     if (node->slot_count > 0 && node->view.line_count > 1)
         return error_set(error, "%s has become a primary since the plan was made",
             finding_node_name(model, request->node).text);
-    return !node->replica && node->slot_count == 0
-               ? guard_check_libraries(model, request->node, error)
-               : guard_check_overwrite(model, request, error);
+    return (!node->replica && node->slot_count == 0) ||
+           guard_check_overwrite(model, request, error);
 }
 
 /* A move raises the target's epoch, which can then beat that of its elected successor. */

@@ -52,6 +52,10 @@ bool guard_permits(
  * would connect. guard_permits includes this. `index` may be MODEL_NOBODY. */
 bool guard_check_address(const struct model *model, int index, struct error *error);
 
+/* Fails if the node has more function libraries than any other primary. INFO has only their number,
+ * not their names. */
+bool guard_check_libraries(const struct model *model, int index, struct error *error);
+
 /* Whether a move of these slots is treated as one that leaves the primary without slots. Of any
  * moves that do so together, this is true for at least one. */
 bool guard_may_empty(const struct model *model, int node, const struct slot_set *leaving);

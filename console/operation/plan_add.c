@@ -223,6 +223,15 @@ static void plan_add_note_risks(
     }
 }
 
+/* A new replica loses its own function libraries. */
+static bool plan_add_check_libraries(
+    const struct model *model, const struct address *address, struct error *error)
+{
+    int index = model_find_address(model, address);
+    return index == MODEL_NOBODY || model->nodes[index]->replica ||
+           guard_check_libraries(model, index, error);
+}
+
 bool plan_add(const struct model *model, const struct address *nodes, size_t count, int to,
     struct plan *plan, struct error *error)
 {
@@ -235,7 +244,8 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
     for (size_t i = 0; to != MODEL_NOBODY && i < count; i++)
         if (!plan_add_check_json(model, &nodes[i], primary, error) ||
             !plan_add_check_databases(model, &nodes[i], primary, error) ||
-            !plan_add_check_imports(model, &nodes[i], primary, error))
+            !plan_add_check_imports(model, &nodes[i], primary, error) ||
+            !plan_add_check_libraries(model, &nodes[i], error))
             return false;
     for (size_t i = 0; i < count; i++)
         if (!plan_add_check_returned(model, &nodes[i], error))

@@ -489,8 +489,8 @@ Test(
         "-p %d add %s --to %d", node_port(primary), node_address(idle), node_port(primary));
     cluster_meet_node(cluster, idle);
     load_library(idle, "only", 1);
-    cr_expect(slotctl("%s --yes", add) == 1 && slotctl_printed("that no other primary has"), "%s",
-        slotctl_output);
+    cr_expect(slotctl("%s --dry-run", add) == 1 && slotctl_printed("that no other primary has"),
+        "%s", slotctl_output);
     load_library(primary, "other", 2); /* INFO doesn't show that they differ */
     cr_expect(slotctl("%s --dry-run", add) == 0 && slotctl_printed("will be replaced with"), "%s",
         slotctl_output);
