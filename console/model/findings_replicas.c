@@ -265,17 +265,17 @@ static void findings_find_no_link(
         struct format its;
         if (recovery_may_have_more(model, i) && node->syncs) {
             finding_advise(finding,
-                "immediately %s: it may have writes that its primary lacks, and the sync will "
+                "immediately %s%s: it may have writes that its primary lacks, and the sync will "
                 "delete them (its primary has %s)",
-                recovery_backup_describe_memory(model, i).text,
+                recovery_backup_describe_memory(model, i).text, recovery_backup_replace_hint,
                 format_keys(&its, model->nodes[primary]->figures.keys));
             if (node->figures.keys > 10 * model->nodes[primary]->figures.keys)
                 finding->severity = FINDING_PROBLEM;
         } else if (recovery_may_have_more(model, i)) {
             finding_advise(finding,
-                "first %s: it may have writes that its primary lacks, and a synchronization would "
-                "delete them (its primary has %s). Then %s",
-                recovery_backup_describe_memory(model, i).text,
+                "first %s%s: it may have writes that its primary lacks, and a synchronization "
+                "would delete them (its primary has %s). Then %s",
+                recovery_backup_describe_memory(model, i).text, recovery_backup_replace_hint,
                 format_keys(&its, model->nodes[primary]->figures.keys), advice);
         } else if (recovery_risks_sync(model, i)) {
             finding_advise(finding, "%s", advice);

@@ -47,7 +47,7 @@ bool lost_keys_find_rollback(const struct model *model, int primary,
 {
     const struct model_node *node = model->nodes[primary];
     int64_t bytes = lost_keys_count_rolled_back(seen, node);
-    struct format size;
+    struct format size, left, all;
     if (bytes == 0)
         return false;
     /* A replica doesn't know whether its primary had unsaved changes, and a last copy may have been
@@ -59,6 +59,10 @@ bool lost_keys_find_rollback(const struct model *model, int primary,
     text_print(loss->text, sizeof loss->text, "shard %s %s lost at least %s of writes: %s %s",
         model->shards[node->shard].letter, certain ? "has" : "may have", format_bytes(&size, bytes),
         finding_node_name(model, primary).text, lost_keys_describe_rollback(seen, node));
+    size_t len = strlen(loss->text);
+    if (node->figures.keys < seen->keys)
+        text_print(loss->text + len, sizeof loss->text - len, ", and has %s instead of %s",
+            format_keys(&left, node->figures.keys), format_count(&all, seen->keys));
     return true;
 }
 

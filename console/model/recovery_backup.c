@@ -175,16 +175,17 @@ void recovery_backup_advise_on_unloaded_rdb(
     const struct model_node *node = model->nodes[primary];
     bool is_known = finding_has_figures(node);
     if (is_known ? !recovery_may_have_unloaded_rdb(node)
-                 : node->contact != MODEL_CLIENTS_FULL || node->last_seen.saving != MODEL_SAVES_AOF)
+                 : !model_node_responds(node) || node->last_seen.saving == MODEL_SAVES_NOTHING)
         return;
     char then[sizeof finding->advice];
     memcpy(then, finding->advice, sizeof then);
     size_t skipped = bytes_start_with(bytes_of(then), BYTES("first ")) ? strlen("first ") : 0;
     finding_advise(finding,
-        "copy the RDB file of %s now, if there is one: %s didn't load it at startup, so it may "
-        "contain missing keys. Next, %s",
+        "copy the RDB file of %s now, if there is one: %s it at startup, so it may contain missing "
+        "keys. Next, %s",
         finding_node_name(model, primary).text,
-        is_known ? "the node" : "if the node has restarted, it", then + skipped);
+        is_known ? "the node didn't load" : "if the node has restarted, it may not have loaded",
+        then + skipped);
 }
 
 void recovery_backup_advise_first(struct finding *finding, const struct model *model, int primary)

@@ -625,10 +625,11 @@ Test(console_last_copy, no_other_advice_reconnects_such_a_replica_without_a_back
     }
     fake_cluster_say(model, 7001, scratch_printf(info, "old", ALL));
     primary->contact = MODEL_CLIENTS_FULL; /* so it may have been restarted since */
+    primary->last_seen.saving = MODEL_SAVES_NOTHING;
     findings_update(model, model->merged_at, model->merged_wall);
     expect_backup_first("clients-nearly-full", true);
 
-    primary->last_seen.saving = MODEL_SAVES_AOF;
+    primary->last_seen.saving = MODEL_SAVES_RDB; /* it may have appendonly yes now */
     findings_update(model, model->merged_at, model->merged_wall);
     const char *copy = "copy the RDB file of 7001 now";
     cr_expect_not_null(strstr(fake_cluster_finding(model, "clients-nearly-full")->advice, copy));
