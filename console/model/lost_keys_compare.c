@@ -622,6 +622,51 @@ static bool lost_keys_is_about(
     return strncmp(loss->text, shard, strlen(shard)) == 0;
 }
 
+/* Whether a report about this node's shard is newer than the sighting. */
+static bool lost_keys_is_reported(const struct model *model, const struct model_node *node,
+    const struct model_last_seen *seen, const struct model_event *known, unsigned known_count)
+{
+    for (unsigned i = 0; i < known_count; i++)
+        if (known[i].wall > seen->wall && lost_keys_is_about(model, &known[i], node))
+            return true;
+    return false;
+}
+
+/* A node that was promoted straight from its append-only file has the old ID only for that file. */
+static bool lost_keys_was_promoted_from(const struct model_node *node, const char *replid)
+{
+    const struct model_figures *own = &node->figures;
+    return strcmp(own->replid2, replid) == 0 ||
+           (strcmp(own->loaded_replid, replid) == 0 &&
+               (own->second_offset <= 0 || own->second_offset == own->loaded_offset + 1));
+}
+
+/* A slotd replica that was away can replace a primary that has restarted empty and accepted new
+ * keys. It may have more keys, but none of those. Sets *loss if this primary has done so. */
+static bool lost_keys_find_undone_refill(const struct model *model, int index,
+    const struct model_event *known, unsigned known_count, struct model_event *loss)
+{
+    enum { SLACK_MS = 1000 }; /* the uptime is in seconds */
+    const struct model_node *node = model->nodes[index];
+    const struct model_last_seen *own = &node->last_seen;
+    const struct model_last_seen *seen =
+        node->shard >= 0 ? lost_keys_find_sets(model, node).seen[0] : NULL;
+    if (seen == NULL || seen == own || seen->empty_at + SLACK_MS < own->wall || seen->is_split ||
+        lost_keys_count_unexpired(model, seen) == 0 || own->wall == 0 || own->wall >= seen->wall ||
+        strcmp(own->replid, seen->replid) == 0 || !lost_keys_was_promoted_from(node, own->replid) ||
+        lost_keys_is_in_doubt(model, &model->shards[node->shard]) ||
+        lost_keys_is_reported(model, node, seen, known, known_count))
+        return false;
+    struct format keys;
+    *loss = lost_keys_event(&node->id, model->merged_wall, true);
+    text_print(loss->text, sizeof loss->text,
+        "shard %s has lost the writes that its primary had accepted after it restarted empty (at "
+        "least %s): %s took over with the data from before that restart",
+        model->shards[node->shard].letter, format_keys(&keys, seen->keys),
+        finding_node_name(model, index).text);
+    return true;
+}
+
 /* Whether the cluster bus shows a loss of writes that no other report includes. */
 static bool lost_keys_has_unreported_failover(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss)
@@ -630,12 +675,7 @@ static bool lost_keys_has_unreported_failover(const struct model *model, int ind
     if (node->shard < 0 || node->slot_count == 0 || !lost_keys_has_answered(node))
         return false;
     const struct model_last_seen *seen = lost_keys_find_announced(model, index, loss);
-    if (seen == NULL)
-        return false;
-    for (unsigned i = 0; i < known_count; i++)
-        if (known[i].wall > seen->wall && lost_keys_is_about(model, &known[i], node))
-            return false;
-    return true;
+    return seen != NULL && !lost_keys_is_reported(model, node, seen, known, known_count);
 }
 
 /* For a shard in which the counts show no loss. A last copy has a finding of its own. */
@@ -682,6 +722,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     }
     if (fate.result == LOST_KEYS_NONE &&
         (lost_keys_find_stale_claim(model, index, loss) ||
+            lost_keys_find_undone_refill(model, index, known, known_count, loss) ||
             lost_keys_has_unreported_failover(model, index, known, known_count, loss)))
         return LOST_KEYS_LOST;
     if (fate.result == LOST_KEYS_NONE)

@@ -104,6 +104,9 @@ struct model_last_seen lost_keys_summarize(const struct model *model, int index)
                             *owner = lost_keys_find_slot_owner(model, index);
     struct model_last_seen own = recovery_last_known(node), primary = recovery_last_known(owner);
     if (owner == node) {
+        if (node->figures.replicated_bytes <= 0 && node->figures.second_offset <= 0 &&
+            node->figures.uptime >= 0 && recovery_started_empty(node))
+            own.empty_at = model->merged_wall - node->figures.uptime * 1000;
         own.is_split = model_find_replica(model, index, lost_keys_stands_in) != MODEL_NOBODY;
         own.is_refilled =
             own.is_split && (recovery_started_empty(node) || node->last_seen.is_refilled);

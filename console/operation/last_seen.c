@@ -58,6 +58,7 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .had_surplus = json_is_true(json_object_get(json, "had_surplus")),
         .is_split = json_is_true(json_object_get(json, "is_split")),
         .is_refilled = json_is_true(json_object_get(json, "is_refilled")),
+        .empty_at = json_integer_value(json_object_get(json, "empty_at")),
         .is_remainder = json_is_true(json_object_get(json, "is_remainder")),
         .saving = (enum model_saving)saving };
     const char *replid2 = json_string_value(json_object_get(json, "replid2"));
@@ -136,7 +137,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
                json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:b,s:b,s:b,"
-                         "s:i,s:I,s:i,s:s,s:I,s:I}",
+                         "s:i,s:I,s:i,s:s,s:I,s:I,s:I}",
                    "at", (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)now.average_ttl,
@@ -149,7 +150,8 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    "is_refilled", now.is_refilled, "saving", (int)model_node_saving(node),
                    "saved_at", (json_int_t)figures->saved_at, "highest_database",
                    (int)capacity_highest_database(node), "origin", figures->origin, "evicted",
-                   (json_int_t)figures->evicted, "dataset", (json_int_t)figures->dataset)) == 0;
+                   (json_int_t)figures->evicted, "dataset", (json_int_t)figures->dataset,
+                   "empty_at", (json_int_t)now.empty_at)) == 0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles

@@ -35,6 +35,46 @@ Test(loss_replicas, the_promotion_of_an_outdated_replica_is_reported_without_a_c
         slotctl_finds(options, "keys-lost", "warning", "with 100 keys"), "%s", slotctl_output);
 }
 
+/* The shard then has more keys than when it was last seen. */
+static void expect_late_takeover_to_be_reported(bool has_aof)
+{
+    cluster = cluster_start(3, 1, "cluster-node-timeout 5000\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(cluster->nodes[1]);
+    if (has_aof) {
+        node_add_config(replica, "appendonly yes\n");
+        node_expect(replica, "OK", "CONFIG SET appendonly yes appendfsync always");
+        node_wait_aof_rewrite(replica);
+    }
+    cluster_fill(cluster, "{b}old", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    slotctl("-p %d check", port);
+    node_expect(replica, "OK", "SAVE");
+    node_kill(replica);
+    node_kill(primary);
+    node_restart(primary);
+    wait_until(30000, strcmp(node_text(primary, "DEL {b}"), "0") == 0);
+    cluster_fill(cluster, "{b}new", MORE_KEYS);
+    expect_found(port, "keys-lost", "problem", "has lost 900 of 900 keys");
+    slotctl("-p %d check --dismiss", port);
+    node_restart(replica);
+    wait_until(30000, node_has_role(replica, "master") && node_in_sync(primary, replica));
+    expect_found(port, "keys-lost", "problem", "after it restarted empty (at least 600 keys)");
+    slotctl("-p %d check --dismiss", port);
+    slotctl("-p %d check", port);
+    cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
+}
+
+Test(loss_replicas, new_keys_that_a_late_takeover_has_deleted_are_reported, CASE_TEST)
+{
+    expect_late_takeover_to_be_reported(false);
+}
+
+Test(loss_replicas, new_keys_that_a_replica_with_an_aof_has_deleted_are_reported, LONG_TEST)
+{
+    expect_late_takeover_to_be_reported(true);
+}
+
 /* The primary's file ends before the last write, which the replica has received, or hasn't. */
 Test(loss_replicas, a_disconnected_replica_does_not_hide_a_rollback, LONG_TEST)
 {
