@@ -196,7 +196,7 @@ bool guard_check_libraries(const struct model *model, int index, struct error *e
     const struct model_node *node = model->nodes[index];
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_node *other = model->nodes[i];
-        if (other != node && other->member && !other->replica && finding_has_figures(other) &&
+        if (other != node && other->slot_count > 0 && finding_has_figures(other) &&
             other->figures.libraries >= node->figures.libraries)
             return true;
     }
@@ -490,8 +490,9 @@ static bool guard_check_follow(
     if (node->slot_count > 0 && node->view.line_count > 1)
         return error_set(error, "%s has become a primary since the plan was made",
             finding_node_name(model, request->node).text);
-    return (!node->replica && node->slot_count == 0) ||
-           guard_check_overwrite(model, request, error);
+    return !node->replica && node->slot_count == 0
+               ? guard_check_no_import(model, request->node, error)
+               : guard_check_overwrite(model, request, error);
 }
 
 /* A move raises the target's epoch, which can then beat that of its elected successor. */

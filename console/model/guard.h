@@ -52,7 +52,10 @@ bool guard_permits(
  * would connect. guard_permits includes this. `index` may be MODEL_NOBODY. */
 bool guard_check_address(const struct model *model, int index, struct error *error);
 
-/* Fails if the node has more function libraries than any other primary. INFO has only their number,
+/* Fails if the node is the target of an open slot. As a replica, it would send clients back to the
+ * source. */
+bool guard_check_no_import(const struct model *model, int index, struct error *error);
+/* Fails if the node has more function libraries than any primary with slots. INFO has only their number,
  * not their names. */
 bool guard_check_libraries(const struct model *model, int index, struct error *error);
 

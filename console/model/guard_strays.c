@@ -132,6 +132,14 @@ bool guard_check_inherits_moves(
     return true;
 }
 
+bool guard_check_no_import(const struct model *model, int index, struct error *error)
+{
+    for (unsigned s = 0; model->open > 0 && s < SLOT_COUNT; s++)
+        if (open_slots_is_target(model, index, s))
+            return guard_fail_open(model, index, s, error);
+    return true;
+}
+
 /* Whether the node is migrating all its slots while it imports another. No move among such nodes
  * can be finished before one of them is rolled back. */
 static bool guard_is_swapping(const struct model *model, int node)

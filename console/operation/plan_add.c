@@ -213,6 +213,12 @@ static void plan_add_note_risks(
                 "warning: %s has fewer databases than its primary, so it can't replicate writes to "
                 "the others. Use a node with cluster-databases %lld",
                 plan->nodes[i].name, (long long)databases);
+        if (!model_node_reads(model->nodes[node], model->nodes[primary]))
+            plan_note(plan,
+                "warning: %s (%s) probably can't read the RDB format of its primary (%s), and "
+                "would then never synchronize",
+                plan->nodes[i].name, model->nodes[node]->figures.version,
+                model->nodes[primary]->figures.version);
         if (spare_is_denied(model->nodes[node], model->nodes[primary]))
             plan_note(plan,
                 "warning: %s can't synchronize, because %s doesn't allow its ACL user to run "
@@ -223,13 +229,14 @@ static void plan_add_note_risks(
     }
 }
 
-/* A new replica loses its own function libraries. */
-static bool plan_add_check_libraries(
+/* A primary that becomes a replica loses its function libraries, and can import no slot. */
+static bool plan_add_check_role_change(
     const struct model *model, const struct address *address, struct error *error)
 {
     int index = model_find_address(model, address);
     return index == MODEL_NOBODY || model->nodes[index]->replica ||
-           guard_check_libraries(model, index, error);
+           (guard_check_no_import(model, index, error) &&
+               guard_check_libraries(model, index, error));
 }
 
 bool plan_add(const struct model *model, const struct address *nodes, size_t count, int to,
@@ -245,7 +252,7 @@ bool plan_add(const struct model *model, const struct address *nodes, size_t cou
         if (!plan_add_check_json(model, &nodes[i], primary, error) ||
             !plan_add_check_databases(model, &nodes[i], primary, error) ||
             !plan_add_check_imports(model, &nodes[i], primary, error) ||
-            !plan_add_check_libraries(model, &nodes[i], error))
+            !plan_add_check_role_change(model, &nodes[i], error))
             return false;
     for (size_t i = 0; i < count; i++)
         if (!plan_add_check_returned(model, &nodes[i], error))

@@ -496,6 +496,29 @@ Test(
         slotctl_output);
 }
 
+/* Clients would be redirected between the two nodes forever. */
+Test(console_membership, the_target_of_an_open_slot_does_not_become_a_replica, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *source = cluster->nodes[0], *idle = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, idle);
+    node_expect(idle, "OK", "CLUSTER SETSLOT 0 IMPORTING %s", node_id(source));
+    node_expect(source, "OK", "CLUSTER SETSLOT 0 MIGRATING %s", node_id(idle));
+    cr_expect(slotctl("-p %d --dry-run add %s --to %d", node_port(source), node_address(idle),
+                  node_port(cluster->nodes[1])) == 1 &&
+                  slotctl_printed("slot 0 is open"),
+        "%s", slotctl_output);
+}
+
+Test(console_membership, add_warns_of_a_replica_that_cannot_read_its_primary, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "rdb-format valkey\n");
+    struct node *old = node_start_program("redis-server", "cluster-enabled yes\n");
+    int port = cluster_first_port(cluster);
+    slotctl("-p %d --dry-run add %s --to %d", port, node_address(old), port);
+    cr_expect(slotctl_printed("can't read the RDB format"), "%s", slotctl_output);
+}
+
 static void a_removed_replica_keeps_no_function_library(void)
 {
     struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\nappendonly yes\n");
