@@ -435,7 +435,7 @@ static void findings_find_hidden_keys(
             "they may be the only copy, as after an interrupted move, or an outdated one, as after "
             "a failover during an atomic migration. To merge them, run %s fix keys-hidden "
             "slots-open --merge all; no key is lost, but deleted keys reappear. To discard them, "
-            "run TRIMSLOTS on %s for the slots that it neither owns nor imports",
+            "wait until no slot is open, and run TRIMSLOTS on %s for the slots that it doesn't own",
             finding_command(model, node).text, finding->name);
         findings_add_wrong_shard(finding, model, i, node->hidden_keys);
     }

@@ -335,7 +335,6 @@ static void plan_reshard_write_summary(const struct plan *plan, struct buffer *o
 {
     unsigned count = 0, sources = 0;
     int64_t keys = 0, bytes = 0;
-    int last = PLAN_NO_NODE;
     if (plan->step_count == 0) {
         buffer_append_text(out, "nothing to do: ");
         plan_text_write_node(plan, 0, out);
@@ -358,12 +357,14 @@ static void plan_reshard_write_summary(const struct plan *plan, struct buffer *o
     buffer_printf(out, "move %u slot%s", count, count == 1 ? "" : "s");
     plan_text_write_keys(keys, bytes, out);
     buffer_append_text(out, " from ");
-    for (size_t i = 0; i < plan->step_count; i++) {
-        if (plan->steps[i].kind == PLAN_MOVE && plan->steps[i].node == to &&
-            plan->steps[i].peer != last) {
-            last = plan->steps[i].peer;
+    for (int source = 0; source < (int)plan->node_count; source++) {
+        bool gives = false;
+        for (const struct plan_step *step = plan->steps; step < plan->steps + plan->step_count;
+            step++)
+            gives |= step->kind == PLAN_MOVE && step->node == to && step->peer == source;
+        if (gives) {
             buffer_append_text(out, sources++ > 0 ? ", " : "");
-            plan_text_write_node(plan, last, out);
+            plan_text_write_node(plan, source, out);
         }
     }
     buffer_append_text(out, " to ");
