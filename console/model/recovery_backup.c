@@ -175,7 +175,8 @@ void recovery_backup_advise_on_unloaded_rdb(
     const struct model_node *node = model->nodes[primary];
     bool is_known = finding_has_figures(node);
     if (is_known ? !recovery_may_have_unloaded_rdb(node)
-                 : !model_node_responds(node) || node->last_seen.saving == MODEL_SAVES_NOTHING)
+                 : !model_node_responds(node) || node->contact == MODEL_SCRIPT_RUNS ||
+                       node->last_seen.saving == MODEL_SAVES_NOTHING)
         return;
     char then[sizeof finding->advice];
     memcpy(then, finding->advice, sizeof then);
