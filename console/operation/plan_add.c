@@ -104,8 +104,8 @@ static bool plan_add_check_stranger(
     model_node_name(model, index, name, sizeof name);
     return node->replica
                ? error_set(error, "%s is already in this cluster, as a replica", name)
-               : error_set(error, "%s is already in this cluster, as a primary with %u slots", name,
-                     node->slot_count);
+               : error_set(error, "%s is already in this cluster, as a primary with %u slot%s",
+                     name, node->slot_count, node->slot_count == 1 ? "" : "s");
 }
 
 /* A node that has come back without its nodes.conf can take over its old slots only while it knows
