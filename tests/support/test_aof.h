@@ -9,7 +9,7 @@
 struct test_aof {
     struct journal *journal;
     struct aof *aof;
-    int count; /* commands appended */
+    _Atomic int count; /* commands appended */
     /* If not 0, one command in this many is in the file only, and the journal has another
      * in its place, as with redis.set_repl. */
     int substitute_every;

@@ -413,7 +413,7 @@ Test(aof_writer, a_slow_write_stops_one_worker_only)
     atomic_store(&write_blocked, true);
     pthread_t worker;
     cr_assert_eq(pthread_create(&worker, NULL, append_as_worker, &test), 0);
-    wait_until(WAIT_MS, atomic_load(&blocked_writes) == 1);
+    wait_until(WAIT_MS, atomic_load(&blocked_writes) == 1 && test.count == 100);
     int64_t offset = test_aof_append(&test, 200);
     cr_expect_eq(atomic_load(&blocked_writes), 1);
     cr_expect_lt(gate_highest(aof_reply_gate(test.aof)), offset);
