@@ -37,8 +37,8 @@ void findings_advise_on_full_primary(
     struct finding *finding, const struct model *model, int primary)
 {
     finding_advise(finding,
-        "close some client connections on %s, or raise its maxclients in a dashboard that is still "
-        "connected",
+        "close some client connections on %s, or raise its maxclients from a dashboard that is "
+        "already connected",
         finding_node_name(model, primary).text);
     recovery_backup_advise_first(finding, model, primary);
 }

@@ -203,8 +203,8 @@ static void findings_add_deadline(struct finding *finding, const struct model_no
         text_print(finding->advice + len, sizeof finding->advice - len,
             ". If it can reach the primary, %s synchronizes by itself after a minute or more. It "
             "first saves its keys as dump.rdb.replaced-*, so if that has already happened, restore "
-            "that file instead. Until then, it may take over when it is reconnected or restarted, "
-            "which undoes newer writes, so run slotctl backup before you do either",
+            "that file instead. If you reconnect or restart the replica before then, it may take "
+            "over and discard newer writes, so run slotctl backup first",
             finding->name);
 }
 

@@ -68,10 +68,10 @@ bool guard_check_save(const struct model *model, int index, struct error *error)
             finding_node_name(model, index).text);
     return !(node->has_lost_keys || is_suspect) || !recovery_may_have_unloaded_rdb(node) ||
            error_set(error,
-               "keys may be missing, and the RDB file of %s may still have them, because that "
-               "file isn't loaded when appendonly is enabled. This operation could overwrite the "
-               "RDB file. Back up the RDB and append-only files of every node in the shard, even "
-               "if it is down, and then %s",
+               "keys may be missing. The RDB file of %s may still have them, because it isn't "
+               "loaded when appendonly is enabled, and this operation could overwrite it. Back up "
+               "the RDB and append-only files of every node in the shard, including nodes that are "
+               "down, and then %s",
                finding_node_name(model, index).text,
                is_suspect ? "follow the advice of slotctl check" : "run slotctl check --dismiss");
 }

@@ -55,8 +55,8 @@ bool guard_check_address(const struct model *model, int index, struct error *err
 /* Fails if the node is the target of an open slot. As a replica, it would send clients back to the
  * source. */
 bool guard_check_no_import(const struct model *model, int index, struct error *error);
-/* Fails if the node has more function libraries than any primary with slots. INFO has only their number,
- * not their names. */
+/* Fails if the node has more function libraries than any other primary with slots. INFO reports only
+ * their number, not their names. */
 bool guard_check_libraries(const struct model *model, int index, struct error *error);
 
 /* Whether a move of these slots is treated as one that leaves the primary without slots. Of any

@@ -632,7 +632,8 @@ static bool lost_keys_is_reported(const struct model *model, const struct model_
     return false;
 }
 
-/* A node that was promoted straight from its append-only file has the old ID only for that file. */
+/* Whether the node had this replication ID when it was promoted. After a restart from an append-only
+ * file, only loaded_replid shows that. */
 static bool lost_keys_was_promoted_from(const struct model_node *node, const char *replid)
 {
     const struct model_figures *own = &node->figures;
@@ -641,9 +642,10 @@ static bool lost_keys_was_promoted_from(const struct model_node *node, const cha
                (own->second_offset <= 0 || own->second_offset == own->loaded_offset + 1));
 }
 
-/* A slotd replica that was away can replace a primary that has restarted empty and accepted new
- * keys. It may have more keys, but none of those. Sets *loss if this primary has done so. */
-static bool lost_keys_find_undone_refill(const struct model *model, int index,
+/* A slotd replica that was down can replace a primary that has restarted empty and accepted new keys.
+ * Those keys are lost, even if the shard then has more keys. Sets *loss if this node is such a
+ * replica. */
+static bool lost_keys_find_late_takeover(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss)
 {
     enum { SLACK_MS = 1000 }; /* the uptime is in seconds */
@@ -651,9 +653,12 @@ static bool lost_keys_find_undone_refill(const struct model *model, int index,
     const struct model_last_seen *own = &node->last_seen;
     const struct model_last_seen *seen =
         node->shard >= 0 ? lost_keys_find_sets(model, node).seen[0] : NULL;
-    if (seen == NULL || seen == own || seen->empty_at + SLACK_MS < own->wall || seen->is_split ||
-        lost_keys_count_unexpired(model, seen) == 0 || own->wall == 0 || own->wall >= seen->wall ||
-        strcmp(own->replid, seen->replid) == 0 || !lost_keys_was_promoted_from(node, own->replid) ||
+    if (seen == NULL || seen == own || seen->is_split || own->wall == 0)
+        return false;
+    bool missed_restart = own->wall <= seen->empty_at + SLACK_MS && own->wall < seen->wall;
+    bool has_old_data =
+        strcmp(own->replid, seen->replid) != 0 && lost_keys_was_promoted_from(node, own->replid);
+    if (!missed_restart || !has_old_data || lost_keys_count_unexpired(model, seen) == 0 ||
         lost_keys_is_in_doubt(model, &model->shards[node->shard]) ||
         lost_keys_is_reported(model, node, seen, known, known_count))
         return false;
@@ -722,7 +727,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     }
     if (fate.result == LOST_KEYS_NONE &&
         (lost_keys_find_stale_claim(model, index, loss) ||
-            lost_keys_find_undone_refill(model, index, known, known_count, loss) ||
+            lost_keys_find_late_takeover(model, index, known, known_count, loss) ||
             lost_keys_has_unreported_failover(model, index, known, known_count, loss)))
         return LOST_KEYS_LOST;
     if (fate.result == LOST_KEYS_NONE)

@@ -61,7 +61,7 @@ bool lost_keys_find_rollback(const struct model *model, int primary,
         finding_node_name(model, primary).text, lost_keys_describe_rollback(seen, node));
     size_t len = strlen(loss->text);
     if (node->figures.keys < seen->keys)
-        text_print(loss->text + len, sizeof loss->text - len, ", and has %s instead of %s",
+        text_print(loss->text + len, sizeof loss->text - len, ". It now has %s instead of %s",
             format_keys(&left, node->figures.keys), format_count(&all, seen->keys));
     return true;
 }

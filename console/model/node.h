@@ -220,8 +220,9 @@ struct model_last_seen {
     unsigned highest_database;                                     /* with keys */
     char replid[41], replid2[41], origin[41];
     int64_t offset;
-    int64_t
-        empty_at; /* `wall` of its start, if it had loaded and replicated nothing; otherwise 0 */
+    /* When it was started, in milliseconds since 1970, if it has neither loaded data nor been a
+     * replica since; otherwise 0. */
+    int64_t empty_at;
     unsigned slots, first_slot; /* how many it owned, and the lowest */
     unsigned slots_crc;         /* see lost_keys_crc_slots; 0: not known */
     bool is_replica;   /* the slots are those of its primary, which was down or had lost data */

@@ -169,23 +169,39 @@ struct recovery_backup recovery_backup_describe_all(
     return backup;
 }
 
+/* If its INFO can't be read, it may have restarted unnoticed, unless it is only running a script. */
+static bool recovery_backup_may_have_unloaded_rdb(const struct model_node *node)
+{
+    if (finding_has_figures(node))
+        return recovery_may_have_unloaded_rdb(node);
+    return model_node_responds(node) && node->contact != MODEL_SCRIPT_RUNS &&
+           node->last_seen.saving != MODEL_SAVES_NOTHING;
+}
+
+/* Whether a replica of this primary has the last copy, or may have it if the primary's INFO can't be
+ * read. */
+static bool recovery_backup_may_have_lost_keys(const struct model *model, int primary)
+{
+    if (finding_has_figures(model->nodes[primary]))
+        return recovery_find_last_copy(model, primary) != MODEL_NOBODY;
+    return model_find_replica(model, primary, recovery_risks_sync) != MODEL_NOBODY;
+}
+
 void recovery_backup_advise_on_unloaded_rdb(
     struct finding *finding, const struct model *model, int primary)
 {
     const struct model_node *node = model->nodes[primary];
-    bool is_known = finding_has_figures(node);
-    if (is_known ? !recovery_may_have_unloaded_rdb(node)
-                 : !model_node_responds(node) || node->contact == MODEL_SCRIPT_RUNS ||
-                       node->last_seen.saving == MODEL_SAVES_NOTHING)
+    if (!recovery_backup_may_have_unloaded_rdb(node))
         return;
     char then[sizeof finding->advice];
     memcpy(then, finding->advice, sizeof then);
     size_t skipped = bytes_start_with(bytes_of(then), BYTES("first ")) ? strlen("first ") : 0;
     finding_advise(finding,
-        "copy the RDB file of %s now, if there is one: %s it at startup, so it may contain missing "
-        "keys. Next, %s",
+        "copy the RDB file of %s now, if there is one: it may contain the missing keys, because "
+        "%s. Next, %s",
         finding_node_name(model, primary).text,
-        is_known ? "the node didn't load" : "if the node has restarted, it may not have loaded",
+        finding_has_figures(node) ? "the node didn't load it at startup"
+                                  : "the node may have restarted without loading it",
         then + skipped);
 }
 
@@ -212,15 +228,13 @@ void recovery_backup_advise_first(struct finding *finding, const struct model *m
         "Then %s",
         recovery_backup_describe(model, holders, count).text, recovery_backup_replace_hint,
         may_take_over
-            ? " A slotd replica may take over instead, which undoes the primary's newer writes; "
-              "a slotd primary saves them to a file that slotctl check will name."
+            ? " A slotd replica may take over instead, and the primary's newer writes are then "
+              "lost. A slotd primary saves them to a file first; slotctl check shows its name."
             : "",
         then);
     for (int i = 0; i < (int)model->node_count; i++)
         if ((primary == MODEL_NOBODY || i == primary) &&
-            (finding_has_figures(model->nodes[i])
-                    ? recovery_find_last_copy(model, i)
-                    : model_find_replica(model, i, recovery_risks_sync)) != MODEL_NOBODY)
+            recovery_backup_may_have_lost_keys(model, i))
             recovery_backup_advise_on_unloaded_rdb(finding, model, i);
 }
 

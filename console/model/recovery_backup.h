@@ -28,8 +28,8 @@ struct recovery_backup recovery_backup_describe_memory(const struct model *model
 /* For all nodes whose keys may be replaced by the steps that recovery_advise() gives. */
 struct recovery_backup recovery_backup_describe_all(
     const struct model *model, int primary, const struct recovery *recovery);
-/* A primary that has lost keys overwrites its RDB file, however the shard is recovered. Puts a copy
- * of that file before the advice if the primary may have started without loading it. */
+/* A primary that has lost keys overwrites its RDB file, however the shard is recovered. If it may have
+ * started without loading that file, this prepends the advice to copy it. */
 void recovery_backup_advise_on_unloaded_rdb(
     struct finding *finding, const struct model *model, int primary);
 /* For advice that may reconnect replicas of this primary, or of any if it is MODEL_NOBODY: puts a

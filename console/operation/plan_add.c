@@ -215,8 +215,8 @@ static void plan_add_note_risks(
                 plan->nodes[i].name, (long long)databases);
         if (!model_node_reads(model->nodes[node], model->nodes[primary]))
             plan_note(plan,
-                "warning: %s (%s) probably can't read the RDB format of its primary (%s), and "
-                "would then never synchronize",
+                "warning: %s (%s) probably can't read the RDB format of its primary (%s), so "
+                "its full sync will fail",
                 plan->nodes[i].name, model->nodes[node]->figures.version,
                 model->nodes[primary]->figures.version);
         if (spare_is_denied(model->nodes[node], model->nodes[primary]))
@@ -229,7 +229,7 @@ static void plan_add_note_risks(
     }
 }
 
-/* A primary that becomes a replica loses its function libraries, and can import no slot. */
+/* A primary that becomes a replica loses its function libraries, and can't import slots. */
 static bool plan_add_check_role_change(
     const struct model *model, const struct address *address, struct error *error)
 {

@@ -88,9 +88,8 @@ void plan_add_replicate(struct plan *plan, const struct model *model, int node, 
     plan_add_step(plan, PLAN_REPLICATE, node, peer);
     if (!own->replica && own->figures.libraries > 0)
         plan_note(plan,
-            "warning: the function libraries of %s will be replaced with those of %s; to keep "
-            "them, "
-            "first run FUNCTION DUMP",
+            "warning: the function libraries of %s will be replaced with those of %s. To keep "
+            "a copy, run FUNCTION DUMP first",
             plan->nodes[node].name, plan->nodes[peer].name);
     if (model_node_is_slotd(own) || own->no_failover ||
         !(changes_primary || setting_number(&own->settings, SETTING_VALIDITY_FACTOR, 0) == 0))

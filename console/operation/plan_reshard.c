@@ -260,18 +260,18 @@ static void plan_reshard_add_detours(struct reshard *reshard, struct plan *plan)
     }
 }
 
-/* Fails if the target would lose its last slot in a detour, and become a replica. Other slots can't
- * move to it first: that could empty the node which is importing this one. */
+/* Fails if all slots of the target are open and have to reach another node before they can return.
+ * The target would become a replica in between. Giving it other slots first isn't safe, because that
+ * could empty the importing node. */
 static bool plan_reshard_check_detours(const struct reshard *reshard, struct error *error)
 {
     const struct model_node *to = reshard->model->nodes[reshard->to];
     return to->slot_count == 0 || !slot_set_is_subset(&to->slots, &reshard->detoured) ||
            strcmp(to->settings.values[SETTING_REPLICA_MIGRATION], "no") == 0 ||
            error_set(error,
-               "%s is giving up its last slots, and would become a replica before any could "
-               "return. "
-               "To keep it a primary, run slotctl config set cluster-allow-replica-migration no, "
-               "and then repeat this command",
+               "%s is migrating its last slots, and would become a replica before any could be "
+               "moved back. To prevent that, run slotctl config set "
+               "cluster-allow-replica-migration no, and then try again",
                finding_node_name(reshard->model, reshard->to).text);
 }
 

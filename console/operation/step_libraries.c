@@ -36,9 +36,8 @@ static bool step_libraries_are_at_risk(const struct operation *operation)
     const struct model *model = operation->options.model;
     if (step->kind != PLAN_MOVE || operation->plan.kind == PLAN_REPAIR)
         return false;
-    const struct plan_node *source = &operation->plan.nodes[step->peer];
-    int index = model_find_id(model, &source->id);
-    return source->slots_after == 0 || operation->move->last.is_pending ||
+    int index = step_node_index(operation, step->peer);
+    return operation->plan.nodes[step->peer].slots_after == 0 || operation->move->last.is_pending ||
            (index != MODEL_NOBODY && guard_may_empty(model, index, step->slots));
 }
 
@@ -56,7 +55,7 @@ static void step_libraries_end(struct operation *operation, const char *why)
             source,
             operation->plan.nodes[step->peer].slots_after == 0
                 ? "its last slots"
-                : "its highest slot, and could then be emptied by another move",
+                : "its highest slot (so a concurrent move could leave it without slots)",
             step_node_name(operation, step->node), why);
         operation->libraries.next(operation, refusal.text);
         return;

@@ -140,7 +140,7 @@ static void step_setup_send_meet(struct operation *operation)
 
 static void step_setup_on_libraries(struct operation *operation, const char *refusal)
 {
-    step_setup_send_meet(operation); /* only a move is refused */
+    step_setup_send_meet(operation); /* `refusal` is set only for moves */
 }
 
 /* A replica gets the function libraries with its primary's data. */

@@ -340,7 +340,7 @@ bool rdb_copy_keep_newer_dump(struct error *error)
     } else if (reason) {
         log_write(LOG_WARNING,
             "The append-only file was loaded, but may be outdated: %s %s. That file was kept as "
-            "%s. To recover missing keys in a cluster, run slotctl restore FILE --missing; "
+            "%s. In a cluster, slotctl restore FILE --missing recovers missing keys from it; "
             "this also brings back deleted keys. To restore the values of existing keys, too, use "
             "--replace instead, which overwrites later changes",
             path, reason, name);
