@@ -435,6 +435,21 @@ static bool lost_data_can_replace(const struct lost_data_question *question,
                answer->served <= DATA_SET_EMPTY_YOUNG_S && lost_data_is_clearly_less(answer->keys));
 }
 
+/* A lower bound for the writes that a restarted primary has accepted. Unless it has loaded keys of
+ * this node's data set, all its keys are new. Redis and Valkey count the commands of an append-only
+ * file as changes, so a file that is too short to count as loaded proves nothing. */
+static int64_t lost_data_count_new_writes(struct bytes info, const struct lost_data_answer *answer)
+{
+    int64_t aof_size = lost_data_find_number(info, "\naof_current_size:");
+    bool is_slotd = lost_data_is_slotd(info);
+    if (!is_slotd && aof_size > 0 && aof_size <= EMPTY_AOF)
+        return 0;
+    int64_t changes = lost_data_find_number(
+        info, is_slotd ? "\nchanges_since_load:" : "\nrdb_changes_since_last_save:");
+    return MAX(
+        changes, answer->started_empty || answer->has_other_origin ? (int64_t)answer->keys : 0);
+}
+
 static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
     const struct lost_data_question *question, struct lost_data_processes *processes,
     struct error *error)
@@ -503,6 +518,7 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
     if (!was_shown && !lost_data_can_replace(question, processes, &answer))
         return LOST_DATA_LATE;
     memcpy(processes->lacking, processes->asked, sizeof processes->lacking);
+    processes->new_writes = lost_data_count_new_writes(info, &answer);
     return answer.served > LOST_DATA_REPLACED_S && !answer.is_untouched ? LOST_DATA_SERVES
                                                                         : LOST_DATA_SOME;
 }
@@ -570,6 +586,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     processes->may_have_json = true;
     processes->is_replica = processes->has_missed_flush = false;
     processes->promoted_offset = -1;
+    processes->new_writes = 0;
     processes->asked[0] = '\0';
     bool ok = lost_data_ask(socket, &BYTES("INFO"), 1, line, error);
     if (ok && handshake_is_temporary_error(line))

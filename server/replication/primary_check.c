@@ -187,7 +187,8 @@ static bool primary_check_data(
     memcpy(before, link->processes.lacking, sizeof(before));
     if (!lost_data_check(&link->socket, question, &link->processes, &lost, error))
         return false;
-    primary_link_set_info_refused(link->target.generation, !link->processes.asked[0]);
+    primary_link_set_info(
+        link->target.generation, !link->processes.asked[0], link->processes.new_writes);
     link->must_save = lost != LOST_DATA_NONE;
     /* Only the node that has replaced it can show whether this replica should take over. */
     if (link->must_save && link->processes.is_replica && config_is(CONFIG_CLUSTER_ENABLED))

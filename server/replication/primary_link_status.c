@@ -106,6 +106,7 @@ void primary_link_set_state(uint64_t generation, enum replication_state state)
         if (state == REPLICATION_CONNECTED) {
             current.ever_connected = true;
             current.has_refused_writes = false;
+            current.new_writes = 0;
             current.down_since_ms = 0;
             current.failure[0] = '\0';
             current.last_io_ms = clock_boot_ms();
@@ -138,11 +139,13 @@ void primary_link_set_history(
     pthread_mutex_unlock(&mutex);
 }
 
-void primary_link_set_info_refused(uint64_t generation, bool refused)
+void primary_link_set_info(uint64_t generation, bool refused, int64_t new_writes)
 {
     pthread_mutex_lock(&mutex);
-    if (primary_link_status_is_about(generation, true))
+    if (primary_link_status_is_about(generation, true)) {
         current.info_refused = refused;
+        current.new_writes = new_writes;
+    }
     pthread_mutex_unlock(&mutex);
 }
 

@@ -39,6 +39,7 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct primary_target target; /* written under both, read under either */
 static _Atomic uint64_t generation;  /* the target's; written under mutex */
 
+static struct role_takeover takeover; /* guarded by mutex */
 static atomic_uint promotions;        /* written under mutex */
 static atomic_bool follow_is_pending; /* written by the bus thread */
 static int64_t lead_since_ms;         /* for role_awaits_stream; used by the bus thread */
@@ -132,8 +133,11 @@ static bool role_apply_wanted(bool may_wait)
         usleep(POLL_US);
     }
     slot_queue_leave(&role_waiter);
-    pthread_mutex_lock(&mutex);
     bool was_replica = target.host[0], will = wanted.host[0];
+    int64_t discarded_writes = was_replica && !will ? primary_link_status().new_writes : 0;
+    pthread_mutex_lock(&mutex);
+    if (discarded_writes > 0)
+        takeover = (struct role_takeover){ discarded_writes, clock_boot_ms() };
     struct node_id old_primary = target.node;
     role_set_target(&wanted);
     if (was_replica && !will) {
@@ -161,6 +165,12 @@ static bool role_apply_wanted(bool may_wait)
     postponed = false;
     primary_link_retarget(now.generation, will);
     role_after_change(&now, was_replica);
+    if (discarded_writes > 0)
+        log_write(LOG_WARNING,
+            "The former primary had accepted at least %lld writes after it restarted without its "
+            "data, and this node doesn't have them. If it runs slotd, it saves a copy of its keys "
+            "before it synchronizes",
+            (long long)discarded_writes);
     return true;
 }
 
@@ -231,6 +241,14 @@ bool role_try_follow(const struct node_id *node, const char *host, int port, enu
 unsigned role_count_promotions(void)
 {
     return promotions;
+}
+
+struct role_takeover role_last_takeover(void)
+{
+    pthread_mutex_lock(&mutex);
+    struct role_takeover copy = takeover;
+    pthread_mutex_unlock(&mutex);
+    return copy;
 }
 
 bool role_follow_is_pending(void)

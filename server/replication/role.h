@@ -43,6 +43,13 @@ bool role_try_lead(void);
 bool role_follow_is_pending(void);
 /* How often this process has changed from a replica to a primary. Any thread. */
 unsigned role_count_promotions(void);
+/* The last promotion in which this process replaced a primary that had restarted without data and
+ * accepted new writes. Any thread. */
+struct role_takeover {
+    int64_t discarded_writes; /* a lower bound; 0: there was no such promotion */
+    int64_t at_ms;            /* clock_boot_ms() */
+};
+struct role_takeover role_last_takeover(void);
 
 /* The current generation; costs one atomic load. It changes only while all turns are stopped: code
  * that has read it within a turn may rely on it until the turn ends. Any thread. */

@@ -40,6 +40,8 @@ static void end(void)
 
 TestSuite(lost_data, .init = begin, .fini = end, .timeout = 60);
 
+static int64_t new_writes; /* according to the last judgment */
+
 /* For a new process without keys, whose INFO has these lines, too. */
 static enum lost_data judge_with(struct lost_data_processes processes, const char *lines)
 {
@@ -57,6 +59,7 @@ static enum lost_data judge_with(struct lost_data_processes processes, const cha
     buffer_free(&socket.input);
     close(fds[0]);
     close(fds[1]);
+    new_writes = processes.new_writes;
     return lost;
 }
 
@@ -255,4 +258,23 @@ Test(lost_data, data_stays_provisional_until_it_has_been_in_use_for_a_minute)
     data_set_note_use(true, 5 * minute);
     primary = data_set_provisional();
     cr_expect_str_eq(primary.text, "");
+}
+
+Test(lost_data, only_writes_since_the_restart_count_as_new)
+{
+    static const struct {
+        const char *lines;
+        int64_t writes;
+    } cases[] = {
+        { "db0:keys=2", 2 },
+        { "rdb_changes_since_last_save:7\r\ndb0:keys=2", 7 },
+        { "rdb_saves:1", 0 }, /* for the full synchronization of a sibling */
+        { "aof_current_size:90\r\nrdb_changes_since_last_save:2\r\ndb0:keys=2", 0 },
+        { "loaded_from:nothing\r\nchanges_since_load:0\r\nrdb_changes_since_last_save:3", 0 },
+        { "loaded_from:nothing\r\nchanges_since_load:3", 3 },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        cr_expect_eq(judge(cases[i].lines), LOST_DATA_SOME, "%s", cases[i].lines);
+        cr_expect_eq(new_writes, cases[i].writes, "%s", cases[i].lines);
+    }
 }
