@@ -75,6 +75,7 @@ static json_t *resume_entry_to_json(const struct operation_entry *entry)
     json_object_del(state, "is_blocked");
     json_object_del(state, "took_effect");
     json_object_del(state, "moves_keys");
+    json_object_del(state, "opens_slots");
     json_object_del(state, "unconfirmed");
     json_object_update(object, state);
     json_object_update(object, entry->about);

@@ -294,6 +294,23 @@ struct slot_set interrupted_find_arriving(const struct model *model, int primary
     return slots;
 }
 
+/* Whether the operation has opened a slot toward the shard of this primary. A target that it doesn't
+ * name any more has been replaced, by a node that may be in any shard. */
+static bool interrupted_has_opened_to(
+    const struct operation_entry *entry, const struct model *model, int primary)
+{
+    size_t i;
+    json_t *targets = json_object_get(entry->state, "opens_slots"), *target;
+    json_array_foreach(targets, i, target)
+    {
+        const char *id = json_string_value(target);
+        if (id == NULL || json_object_get(json_object_get(entry->about, "nodes"), id) == NULL ||
+            operation_about_find_primary(model, entry->about, id) == primary)
+            return true;
+    }
+    return json_is_true(targets);
+}
+
 /* A cancelled operation has finished or rolled back each of its moves. */
 static bool interrupted_may_have_stranded(
     const struct operation_entry *entry, const struct model *model, int primary)
@@ -302,8 +319,8 @@ static bool interrupted_may_have_stranded(
     struct slot_set arriving = {};
     bool is_unfinished = false;
     if (entry->running || strcmp(outcome, "cancelled") == 0 ||
-        json_object_get(entry->state, "opens_slots") == NULL ||
-        !operation_about_is_of(entry->about, model))
+        !operation_about_is_of(entry->about, model) ||
+        !interrupted_has_opened_to(entry, model, primary))
         return false;
     operation_about_add_arriving(entry->about, model, primary, &arriving);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {

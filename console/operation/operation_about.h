@@ -67,6 +67,8 @@ int operation_about_find_moved(
 /* After all moves: a primary that was to give away all its slots, but has some now.
  * MODEL_NOBODY: there is none. */
 int operation_about_find_refilled(const json_t *about, const struct model *model);
+/* The primary of the shard that the operation's node with this ID is in now; or MODEL_NOBODY. */
+int operation_about_find_primary(const struct model *model, const json_t *about, const char *id);
 /* Adds the slots that the operation moves to the shard of this primary; MODEL_NOBODY: to nodes that
  * are no longer in the cluster. */
 void operation_about_add_arriving(

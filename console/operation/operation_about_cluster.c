@@ -87,9 +87,7 @@ static int operation_about_find_heir(const struct model *model, const json_t *ab
                                             : node;
 }
 
-/* The primary of the shard that the node with this ID is in now. */
-static int operation_about_find_primary(
-    const struct model *model, const json_t *about, const char *id)
+int operation_about_find_primary(const struct model *model, const json_t *about, const char *id)
 {
     int node = operation_about_find_heir(model, about, id);
     return node != MODEL_NOBODY ? plan_primary_of(model, node) : MODEL_NOBODY;

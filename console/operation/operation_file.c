@@ -347,8 +347,7 @@ static json_t *operation_file_new_state(void)
 static struct operation_file *operation_file_new(
     unsigned number, int fd, off_t state_at, const json_t *before)
 {
-    static const char *const inherited[] = { "note", "took_effect", "moves_keys", "opens_slots",
-        "unconfirmed" };
+    static const char *const inherited[] = { "note", "took_effect", "moves_keys", "unconfirmed" };
     struct operation_file *file = memory_alloc(sizeof *file);
     *file = (struct operation_file){
         .number = number, .fd = fd, .state_at = state_at, .state = operation_file_new_state()
@@ -356,6 +355,8 @@ static struct operation_file *operation_file_new(
     for (size_t i = 0; i < sizeof inherited / sizeof *inherited; i++)
         if (json_object_get(before, inherited[i]) != NULL)
             json_object_set(file->state, inherited[i], json_object_get(before, inherited[i]));
+    if (json_object_get(before, "opens_slots") != NULL) /* nodes may have been replaced since */
+        json_object_set_new(file->state, "opens_slots", json_true());
     operation_file_write_state(file);
     return file;
 }
@@ -648,9 +649,22 @@ void operation_file_moves_keys(struct operation_file *file)
     operation_file_set_flag(file, "moves_keys");
 }
 
-void operation_file_opens_slots(struct operation_file *file)
+/* "opens_slots" is an array of the targets' IDs, or true for any target. */
+void operation_file_opens_slots(struct operation_file *file, const struct node_id *target)
 {
-    operation_file_set_flag(file, "opens_slots");
+    enum { TARGETS_MAX = 4 }; /* the state has little room */
+    if (file == NULL)
+        return;
+    json_t *targets = json_object_get(file->state, "opens_slots");
+    if (json_is_true(targets) || operation_about_has(targets, target->text))
+        return;
+    if (targets == NULL)
+        json_object_set_new(file->state, "opens_slots", json_pack("[s]", target->text));
+    else if (json_array_size(targets) < TARGETS_MAX)
+        json_array_append_new(targets, json_string(target->text));
+    else
+        json_object_set_new(file->state, "opens_slots", json_true());
+    operation_file_write_state(file);
 }
 
 void operation_file_note_blocked(struct operation_file *file)

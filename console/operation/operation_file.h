@@ -61,9 +61,9 @@ void operation_file_read_attachment(
 void operation_file_took_effect(struct operation_file *file);
 /* Immediately saves that a move has passed its checks, and is about to begin. NULL is fine. */
 void operation_file_moves_keys(struct operation_file *file);
-/* Immediately saves that the operation moves keys with MIGRATE, so that an interruption can leave
- * the keys of a slot on two nodes. NULL is fine. */
-void operation_file_opens_slots(struct operation_file *file);
+/* Immediately saves that the operation moves keys to this target with MIGRATE, so that an
+ * interruption can leave the keys of a slot on two nodes. `file` may be NULL. */
+void operation_file_opens_slots(struct operation_file *file, const struct node_id *target);
 /* Immediately saves that this run has stopped at a key that its target can't read. NULL is fine. */
 void operation_file_note_blocked(struct operation_file *file);
 /* Immediately saves the {"replid", "offset"} that a replica of the target needs to have all keys

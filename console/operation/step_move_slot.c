@@ -127,7 +127,8 @@ static void step_slot_on_migrating(
 void step_move_slot_open_source(struct moving_slot *slot)
 {
     const struct operation *operation = slot->operation;
-    operation_file_opens_slots(step_file(operation->whole));
+    operation_file_opens_slots(
+        step_file(operation->whole), &operation->plan.nodes[operation->move->target].id);
     slot->opened = true;
     step_move_slot_ask_cluster(slot, operation->move->source, STEP_TRIES, step_slot_on_migrating,
         "SETSLOT", "MIGRATING", step_slot_node_id(operation, operation->move->target));

@@ -1067,3 +1067,24 @@ Test(console_interrupted, a_target_that_is_down_is_not_forgotten, CASE_TEST)
     slotctl("-p %d check", port);
     cr_expect_not(slotctl_printed("only copy"), "%s", slotctl_output);
 }
+
+Test(console_interrupted, a_target_that_has_received_nothing_is_not_missed, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "%s", "");
+    struct node *source = cluster->nodes[0], *targets[2];
+    int port = node_port(source), found = 0;
+    for (int i = 0; i < 2; i++) {
+        targets[i] = cluster_add_node(cluster, NULL);
+        cluster_meet_node(cluster, targets[i]);
+    }
+    slotctl("-p %d wait ok", port);
+    node_expect(source, "OK", "ACL SETUSER default -cluster|setslot");
+    cr_assert_eq(slotctl("-p %d rebalance --yes", port), 1, "%s", slotctl_output);
+    for (int i = 0; i < 2; i++) {
+        node_kill(targets[i]);
+        slotctl("-p %d --json check", port);
+        found += slotctl_printed("target-lost");
+        node_restart(targets[i]);
+    }
+    cr_expect_eq(found, 1);
+}
