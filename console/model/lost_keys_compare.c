@@ -622,12 +622,12 @@ static bool lost_keys_is_about(
     return strncmp(loss->text, shard, strlen(shard)) == 0;
 }
 
-/* Whether a report about this node's shard is newer than the sighting. */
+/* Whether a report about this node's shard is newer than `wall`. */
 static bool lost_keys_is_reported(const struct model *model, const struct model_node *node,
-    const struct model_last_seen *seen, const struct model_event *known, unsigned known_count)
+    int64_t wall, const struct model_event *known, unsigned known_count)
 {
     for (unsigned i = 0; i < known_count; i++)
-        if (known[i].wall > seen->wall && lost_keys_is_about(model, &known[i], node))
+        if (known[i].wall > wall && lost_keys_is_about(model, &known[i], node))
             return true;
     return false;
 }
@@ -642,10 +642,39 @@ static bool lost_keys_was_promoted_from(const struct model_node *node, const cha
                (own->second_offset <= 0 || own->second_offset == own->loaded_offset + 1));
 }
 
-/* A slotd replica that was down can replace a primary that has restarted empty and accepted new keys.
- * Those keys are lost, even if the shard then has more keys. Sets *loss if this node is such a
- * replica. */
-static bool lost_keys_find_late_takeover(const struct model *model, int index,
+/* A slotd replica can replace a primary that has restarted without data and accepted new writes.
+ * Those are lost, even if the shard then has more keys. Sets *loss if this node reports such a
+ * takeover within the last day, or since it was last seen. */
+static bool lost_keys_find_takeover(const struct model *model, int index,
+    const struct model_event *known, unsigned known_count, struct model_event *loss)
+{
+    enum { DAY_MS = 24 * 3600 * 1000 };
+    const struct model_node *node = model->nodes[index];
+    const struct model_figures *figures = &node->figures;
+    if (!finding_has_figures(node) || figures->discarded_writes <= 0 ||
+        figures->takeover_age_ms < 0 || node->shard < 0 ||
+        model->shards[node->shard].slot_count == 0)
+        return false;
+    int64_t at =
+        model->merged_wall - (model->merged_at - node->figures_at) - figures->takeover_age_ms;
+    bool is_news = figures->takeover_age_ms < DAY_MS ||
+                   (node->last_seen.wall != 0 && node->last_seen.wall < at);
+    if (!is_news || at <= model->log.dismissed ||
+        lost_keys_is_reported(model, node, at, known, known_count))
+        return false;
+    struct format writes;
+    *loss = lost_keys_event(&node->id, model->merged_wall, true);
+    text_print(loss->text, sizeof loss->text,
+        "shard %s has lost the writes that its primary had accepted after it restarted without its "
+        "data (at least %s): %s took over with the data from before that restart",
+        model->shards[node->shard].letter, format_count(&writes, figures->discarded_writes),
+        finding_node_name(model, index).text);
+    return true;
+}
+
+/* The same for a replica that runs Redis or Valkey, or couldn't ask its primary. Only slotctl's own
+ * sighting of the new keys shows the loss then. */
+static bool lost_keys_find_unnoticed_takeover(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss)
 {
     enum { SLACK_MS = 1000 }; /* the uptime is in seconds */
@@ -660,7 +689,7 @@ static bool lost_keys_find_late_takeover(const struct model *model, int index,
         strcmp(own->replid, seen->replid) != 0 && lost_keys_was_promoted_from(node, own->replid);
     if (!missed_restart || !has_old_data || lost_keys_count_unexpired(model, seen) == 0 ||
         lost_keys_is_in_doubt(model, &model->shards[node->shard]) ||
-        lost_keys_is_reported(model, node, seen, known, known_count))
+        lost_keys_is_reported(model, node, seen->wall, known, known_count))
         return false;
     struct format keys;
     *loss = lost_keys_event(&node->id, model->merged_wall, true);
@@ -680,7 +709,7 @@ static bool lost_keys_has_unreported_failover(const struct model *model, int ind
     if (node->shard < 0 || node->slot_count == 0 || !lost_keys_has_answered(node))
         return false;
     const struct model_last_seen *seen = lost_keys_find_announced(model, index, loss);
-    return seen != NULL && !lost_keys_is_reported(model, node, seen, known, known_count);
+    return seen != NULL && !lost_keys_is_reported(model, node, seen->wall, known, known_count);
 }
 
 /* For a shard in which the counts show no loss. A last copy has a finding of its own. */
@@ -727,7 +756,8 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
     }
     if (fate.result == LOST_KEYS_NONE &&
         (lost_keys_find_stale_claim(model, index, loss) ||
-            lost_keys_find_late_takeover(model, index, known, known_count, loss) ||
+            lost_keys_find_takeover(model, index, known, known_count, loss) ||
+            lost_keys_find_unnoticed_takeover(model, index, known, known_count, loss) ||
             lost_keys_has_unreported_failover(model, index, known, known_count, loss)))
         return LOST_KEYS_LOST;
     if (fate.result == LOST_KEYS_NONE)

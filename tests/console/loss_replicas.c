@@ -7,6 +7,7 @@
 #include "tests/support/wait.h"
 #include <signal.h>
 #include <string.h>
+#include <unistd.h>
 
 TestSuite(loss_replicas, .init = nodes_begin, .fini = nodes_end, .timeout = 240);
 
@@ -35,7 +36,47 @@ Test(loss_replicas, the_promotion_of_an_outdated_replica_is_reported_without_a_c
         slotctl_finds(options, "keys-lost", "warning", "with 100 keys"), "%s", slotctl_output);
 }
 
-/* The shard then has more keys than when it was last seen. */
+/* slotctl doesn't look at the cluster until the replica has taken over. */
+static void expect_discarded_writes_to_be_reported(unsigned redis_nodes, bool restarts_twice)
+{
+    cluster = cluster_start_mixed(
+        redis_nodes, 3, 1, "cluster-node-timeout 5000\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "{b}old", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "SAVE");
+    node_kill(replica);
+    node_kill(primary);
+    unlink(node_path(primary, "dump.rdb"));
+    node_restart(primary);
+    wait_until(30000, strcmp(node_text(primary, "DEL {b}"), "0") == 0);
+    cluster_fill(cluster, "{b}new", MORE_KEYS);
+    if (restarts_twice) {
+        node_expect(primary, "OK", "SAVE");
+        node_kill(primary);
+        node_restart(primary);
+    }
+    node_restart(replica);
+    wait_until(30000, node_has_role(replica, "master") && node_in_sync(primary, replica));
+    cr_expect_eq(node_info_number(replica, "takeover_discarded_writes"), MORE_KEYS);
+    expect_found(port, "keys-lost", "problem", "without its data (at least 600)");
+    slotctl("-p %d check --dismiss", port);
+    slotctl("-p %d check", port);
+    cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
+}
+
+Test(loss_replicas, writes_that_a_late_takeover_has_discarded_are_reported, CASE_TEST)
+{
+    expect_discarded_writes_to_be_reported(01, false);
+}
+
+Test(loss_replicas, discarded_writes_are_reported_after_a_second_restart, LONG_TEST)
+{
+    expect_discarded_writes_to_be_reported(0, true);
+}
+
+/* The replica can't ask its primary, and the shard then has more keys than when it was last seen. */
 static void expect_late_takeover_to_be_reported(bool has_aof)
 {
     cluster = cluster_start(3, 1, "cluster-node-timeout 5000\n");
@@ -57,15 +98,17 @@ static void expect_late_takeover_to_be_reported(bool has_aof)
     cluster_fill(cluster, "{b}new", MORE_KEYS);
     expect_found(port, "keys-lost", "problem", "has lost 900 of 900 keys");
     slotctl("-p %d check --dismiss", port);
+    node_kill(primary);
     node_restart(replica);
-    wait_until(30000, node_has_role(replica, "master") && node_in_sync(primary, replica));
+    wait_until(30000, strcmp(node_text(replica, "CLUSTER FAILOVER TAKEOVER"), "OK") == 0);
+    wait_until(30000, node_has_role(replica, "master"));
     expect_found(port, "keys-lost", "problem", "after it restarted empty (at least 600 keys)");
     slotctl("-p %d check --dismiss", port);
     slotctl("-p %d check", port);
     cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
 }
 
-Test(loss_replicas, new_keys_that_a_late_takeover_has_deleted_are_reported, CASE_TEST)
+Test(loss_replicas, new_keys_that_a_late_takeover_has_deleted_are_reported, LONG_TEST)
 {
     expect_late_takeover_to_be_reported(false);
 }
