@@ -202,9 +202,8 @@ bool guard_check_libraries(const struct model *model, int index, struct error *e
     }
     return node->figures.libraries <= 0 ||
            error_set(error,
-               "%s has function libraries that no primary with slots has: copy them with FUNCTION "
-               "DUMP "
-               "and FUNCTION RESTORE, or delete them with FUNCTION FLUSH",
+               "%s has function libraries that no other primary with slots has: copy them with "
+               "FUNCTION DUMP and FUNCTION RESTORE, or delete them with FUNCTION FLUSH",
                finding_node_name(model, index).text);
 }
 

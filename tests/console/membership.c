@@ -389,7 +389,7 @@ static void function_libraries_are_not_left_behind(void)
     load_library(new, "second", 2);
     cr_expect(slotctl_finds(scratch_printf("-p %d", port), "functions-differ", "note", "has 2"));
     cr_expect_eq(slotctl("-p %d --yes remove %d", port, node_port(new)), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("that no other primary has"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("no other primary with slots"), "%s", slotctl_output);
 
     /* Moving all slots with MIGRATE would take 20 seconds of CPU time. */
     node_expect(old, "OK", "CLUSTER DELSLOTSRANGE %d 16383", CLUSTER_FEW_SLOTS);
@@ -489,7 +489,7 @@ Test(
         "-p %d add %s --to %d", node_port(primary), node_address(idle), node_port(primary));
     cluster_meet_node(cluster, idle);
     load_library(idle, "only", 1);
-    cr_expect(slotctl("%s --dry-run", add) == 1 && slotctl_printed("that no other primary has"),
+    cr_expect(slotctl("%s --dry-run", add) == 1 && slotctl_printed("no other primary with slots"),
         "%s", slotctl_output);
     load_library(primary, "other", 2); /* INFO doesn't show that they differ */
     cr_expect(slotctl("%s --dry-run", add) == 0 && slotctl_printed("will be replaced with"), "%s",

@@ -1,0 +1,86 @@
+/* Function libraries belong to no slot. A move must neither lose one nor replace its code. */
+#include "tests/support/file.h"
+#include "tests/support/scratch.h"
+#include "tests/support/slotctl.h"
+#include "tests/support/wait.h"
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+
+TestSuite(console_libraries, .init = nodes_begin, .fini = nodes_end, .timeout = 240);
+
+static const char *library_returning(int value)
+{
+    return scratch_printf(
+        "#!lua name=lib\nredis.register_function('f', function() return %d end)", value);
+}
+
+/* The source becomes a replica after the move, which has compared the libraries before it waits. */
+static void expect_late_library_to_survive(bool conflicts)
+{
+    struct cluster *cluster = cluster_start_nodes(2, 0, "%s", "");
+    struct node *target = cluster->nodes[0], *source = cluster->nodes[1];
+    const char *output = scratch_path("reshard.out");
+    int port = node_port(target), status;
+    cluster_form_unevenly(cluster, 0);
+    if (conflicts)
+        node_expect(target, "lib", "FUNCTION LOAD %s", library_returning(1));
+    node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes rebalance --weight %d=0", port, node_port(source)));
+    wait_until(20000, file_exists(output) && strstr(file_read(output, NULL), "waiting: "));
+    node_expect(source, "lib", "FUNCTION LOAD %s", library_returning(2));
+    node_expect(source, "OK", "CLIENT SETNAME finished");
+    waitpid(pid, &status, 0);
+    const char *text = file_read(output, NULL);
+    cr_expect(conflicts ? status != 0 && strstr(text, "the code of lib differs") : status == 0,
+        "%s", text);
+    node_expect(conflicts ? source : target, "2", "FCALL f 0");
+}
+
+static void a_library_that_is_loaded_during_a_drain_is_copied(void)
+{
+    expect_late_library_to_survive(false);
+}
+TEST_BOTH(console_libraries, a_library_that_is_loaded_during_a_drain_is_copied, VARIANT_TEST)
+
+Test(console_libraries, a_drain_stops_if_the_target_has_other_code_for_that_library, CASE_TEST)
+{
+    expect_late_library_to_survive(true);
+}
+
+/* An atomic migration of Redis would bring back the source's code. */
+Test(console_libraries, a_library_that_is_replaced_on_a_redis_target_stays, LONG_TEST)
+{
+    setenv("SERVER", node_find_peer("redis-8.6"), 1);
+    setenv("SLOTCTL_MOVE_METHOD", "atomic", 1);
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1];
+    const char *output = scratch_path("reshard.out");
+    int port = node_port(target), status;
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "lib", "FUNCTION LOAD %s", library_returning(1));
+    node_expect(source, "OK", "CLIENT SETNAME slotctl:elsewhere:1:receives");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes reshard --to %d --range 0-9", port, port));
+    wait_until(20000, file_exists(output) && strstr(file_read(output, NULL), "waiting: "));
+    node_expect(target, "lib", "FUNCTION LOAD REPLACE %s", library_returning(2));
+    node_expect(source, "OK", "CLIENT SETNAME finished");
+    waitpid(pid, &status, 0);
+    const char *text = file_read(output, NULL);
+    cr_expect(status == 0 && strstr(text, "would replace function libraries"), "%s", text);
+    node_expect(target, "2", "FCALL f 0");
+}
+
+/* Another move could take the remaining slots at the same time. */
+Test(console_libraries, the_highest_slot_stays_with_the_only_copy_of_a_library, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", "");
+    int port = cluster_first_port(cluster);
+    for (int i = 0; i < 2; i++)
+        node_expect(cluster->nodes[i], "lib", "FUNCTION LOAD %s", library_returning(i));
+    const char *reshard = scratch_printf("-p %d --yes reshard --to %d --range", port, port);
+    cr_expect_eq(slotctl("%s 16382", reshard), 0, "%s", slotctl_output);
+    cr_expect(slotctl("%s 16383", reshard) == 1 && slotctl_printed("its highest slot"), "%s",
+        slotctl_output);
+}
