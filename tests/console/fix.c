@@ -275,6 +275,8 @@ Test(console_fix, hidden_keys_are_located, LONG_TEST)
     leave_key(other, owner, "{d}:more", "value");
     node_expect(owner, "OK", "SET {d}:own value"); /* hidden, too, once the slot has no owner */
     expect_found(port, "keys-hidden", "problem", "has 3 keys in slots that it doesn't own");
+    cr_expect(
+        slotctl_printed("wait until no slot is open, and run TRIMSLOTS"), "%s", slotctl_output);
     node_expect(other, "OK", "ACL SETUSER default -cluster|slot-stats");
     cr_expect_eq(slotctl("-p %d rolling --at %d --yes true", port, node_port(other)), 1);
     cr_expect(slotctl_printed("may run CLUSTER SLOT-STATS"), "%s", slotctl_output);

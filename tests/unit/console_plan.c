@@ -185,6 +185,17 @@ Test(console_plan, reshard_moves_the_given_ranges)
     expect_plan_command(&plan, "reshard --to %s --range 0-99", fake_cluster_id(2));
 }
 
+Test(console_plan, reshard_names_each_source_once)
+{
+    fake_cluster_create(model, "0-5460", "10923-16383");
+    struct slot_set ranges = {};
+    slot_set_add_range(&ranges, 5411, 5510);
+    struct plan_reshard_request request = { .to = node_at(7003), .ranges = &ranges };
+    cr_assert(plan_reshard(model, &request, &plan, &error), "%s", error.text);
+    expect_plan_summary(
+        &plan, "move 100 slots (50 keys, about 49 kB) from A 7001, B 7002 to C 7003");
+}
+
 Test(console_plan, reshard_knows_the_keys_of_counted_slots)
 {
     fake_cluster_create(model, "0-5460", "10923-16383");
