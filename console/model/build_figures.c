@@ -63,7 +63,7 @@ static const struct {
     { "last_copy_offset", offsetof(struct model_figures, copy_offset) },
     { "last_copy_seconds_ago", offsetof(struct model_figures, copy_age) },
     { "previous_copy_seconds_ago", offsetof(struct model_figures, previous_copy_age) },
-    { "takeover_discarded_writes", offsetof(struct model_figures, discarded_writes) },
+    { "takeover_discarded_changes", offsetof(struct model_figures, discarded_changes) },
     { "takeover_ms_ago", offsetof(struct model_figures, takeover_age_ms) },
     { "aof_delayed_fsync", offsetof(struct model_figures, slow_fsyncs) },
     { "mem_clients_normal", offsetof(struct model_figures, client_memory) },

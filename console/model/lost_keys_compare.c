@@ -651,7 +651,7 @@ static bool lost_keys_find_takeover(const struct model *model, int index,
     enum { DAY_MS = 24 * 3600 * 1000 };
     const struct model_node *node = model->nodes[index];
     const struct model_figures *figures = &node->figures;
-    if (!finding_has_figures(node) || figures->discarded_writes <= 0 ||
+    if (!finding_has_figures(node) || figures->discarded_changes <= 0 ||
         figures->takeover_age_ms < 0 || node->shard < 0 ||
         model->shards[node->shard].slot_count == 0)
         return false;
@@ -662,13 +662,13 @@ static bool lost_keys_find_takeover(const struct model *model, int index,
     if (!is_news || at <= model->log.dismissed ||
         lost_keys_is_reported(model, node, at, known, known_count))
         return false;
-    struct format writes;
+    struct format changes;
     *loss = lost_keys_event(&node->id, model->merged_wall, true);
     text_print(loss->text, sizeof loss->text,
         "shard %s has lost the writes that its primary had accepted after it restarted without its "
-        "data (at least %s): %s took over with the data from before that restart",
-        model->shards[node->shard].letter, format_count(&writes, figures->discarded_writes),
-        finding_node_name(model, index).text);
+        "data (at least %s change%s): %s took over with the data from before that restart",
+        model->shards[node->shard].letter, format_count(&changes, figures->discarded_changes),
+        figures->discarded_changes == 1 ? "" : "s", finding_node_name(model, index).text);
     return true;
 }
 

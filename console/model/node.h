@@ -128,8 +128,8 @@ struct model_figures {
     char copy_replid[41];                     /* the history that they belong to */
     int64_t copy_keys, copy_offset, copy_age; /* the age is in seconds */
     int64_t previous_copy_age;                /* of the file before that one */
-    /* slotd: it has replaced a restarted primary that had accepted at least this many writes. */
-    int64_t discarded_writes, takeover_age_ms;
+    /* slotd: it has replaced a restarted primary, and discarded at least this many changes. */
+    int64_t discarded_changes, takeover_age_ms;
     int64_t libraries; /* function libraries */
     struct model_certificate {
         bool loaded;

@@ -435,19 +435,26 @@ static bool lost_data_can_replace(const struct lost_data_question *question,
                answer->served <= DATA_SET_EMPTY_YOUNG_S && lost_data_is_clearly_less(answer->keys));
 }
 
-/* A lower bound for the writes that a restarted primary has accepted. Unless it has loaded keys of
- * this node's data set, all its keys are new. Redis and Valkey count the commands of an append-only
- * file as changes, so a file that is too short to count as loaded proves nothing. */
-static int64_t lost_data_count_new_writes(struct bytes info, const struct lost_data_answer *answer)
+/* A lower bound for the changes that clients have made on a restarted primary. Redis and Valkey reset
+ * their count with every save, so the keys beyond those of its file count, too. Libraries that
+ * clients may just have loaded again don't count. */
+static int64_t lost_data_count_new_changes(struct bytes info, const struct lost_data_answer *answer)
 {
     int64_t aof_size = lost_data_find_number(info, "\naof_current_size:");
     bool is_slotd = lost_data_is_slotd(info);
-    if (!is_slotd && aof_size > 0 && aof_size <= EMPTY_AOF)
-        return 0;
-    int64_t changes = lost_data_find_number(
-        info, is_slotd ? "\nchanges_since_load:" : "\nrdb_changes_since_last_save:");
-    return MAX(
-        changes, answer->started_empty || answer->has_other_origin ? (int64_t)answer->keys : 0);
+    if (!is_slotd && aof_size > 0 && aof_size <= EMPTY_AOF &&
+        !lost_data_is_clearly_less(answer->keys))
+        return 0; /* the file may have been loaded, and its commands count as changes */
+    const char *changes_field =
+        is_slotd ? "\nchanges_since_load:" : "\nrdb_changes_since_last_save:";
+    const char *loaded_field = is_slotd ? "\nloaded_keys:" : "\nrdb_last_load_keys_loaded:";
+    int64_t changes = MAX(lost_data_find_number(info, changes_field), 0);
+    int64_t libraries = MAX(lost_data_find_number(info, "\nnumber_of_libraries:"), 0);
+    int64_t keys = (int64_t)MIN(answer->keys, INT64_MAX);
+    int64_t loaded = keys; /* Redis 6 doesn't report it */
+    number_parse(lost_data_find(info, loaded_field), &loaded);
+    int64_t added = answer->has_other_origin ? keys : keys - MAX(loaded, 0);
+    return MAX(changes - MIN(libraries, (int64_t)libraries_count()), MAX(added, 0));
 }
 
 static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
@@ -518,7 +525,7 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
     if (!was_shown && !lost_data_can_replace(question, processes, &answer))
         return LOST_DATA_LATE;
     memcpy(processes->lacking, processes->asked, sizeof processes->lacking);
-    processes->new_writes = lost_data_count_new_writes(info, &answer);
+    processes->new_changes = lost_data_count_new_changes(info, &answer);
     return answer.served > LOST_DATA_REPLACED_S && !answer.is_untouched ? LOST_DATA_SERVES
                                                                         : LOST_DATA_SOME;
 }
@@ -586,7 +593,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     processes->may_have_json = true;
     processes->is_replica = processes->has_missed_flush = false;
     processes->promoted_offset = -1;
-    processes->new_writes = 0;
+    processes->new_changes = 0;
     processes->asked[0] = '\0';
     bool ok = lost_data_ask(socket, &BYTES("INFO"), 1, line, error);
     if (ok && handshake_is_temporary_error(line))

@@ -50,9 +50,9 @@ struct lost_data_processes {
     int64_t offset;  /* its replication offset; valid if is_replica */
     /* Where the stream of its predecessor or of its RDB file ends; negative: not known. */
     int64_t promoted_offset;
-    /* That process lacks data of this node, and has accepted at least this many writes that a
-     * takeover would discard. */
-    int64_t new_writes;
+    /* That process lacks data of this node, and clients have made at least this many changes on
+     * it, which a takeover would discard. */
+    int64_t new_changes;
     bool has_logged_refusal; /* of INFO */
 };
 

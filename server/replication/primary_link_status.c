@@ -106,7 +106,7 @@ void primary_link_set_state(uint64_t generation, enum replication_state state)
         if (state == REPLICATION_CONNECTED) {
             current.ever_connected = true;
             current.has_refused_writes = false;
-            current.new_writes = 0;
+            current.new_changes = 0;
             current.down_since_ms = 0;
             current.failure[0] = '\0';
             current.last_io_ms = clock_boot_ms();
@@ -139,12 +139,12 @@ void primary_link_set_history(
     pthread_mutex_unlock(&mutex);
 }
 
-void primary_link_set_info(uint64_t generation, bool refused, int64_t new_writes)
+void primary_link_set_info(uint64_t generation, bool refused, int64_t new_changes)
 {
     pthread_mutex_lock(&mutex);
     if (primary_link_status_is_about(generation, true)) {
         current.info_refused = refused;
-        current.new_writes = new_writes;
+        current.new_changes = new_changes;
     }
     pthread_mutex_unlock(&mutex);
 }

@@ -24,7 +24,7 @@ struct primary_link_status {
     uint64_t write_epoch; /* see struct cluster_replication */
     bool lost_data;       /* the primary has come back without data that this replica has */
     int64_t lost_data_ms; /* monotonic: when that was last checked */
-    int64_t new_writes;   /* see struct lost_data_processes */
+    int64_t new_changes;  /* see struct lost_data_processes */
     bool info_refused;    /* by the primary, when this replica last connected */
     char failure[512];    /* why the connection is down; empty: no failure is known */
     /* The full sync that is under way: bytes of the snapshot (0: not known), bytes received, and
@@ -61,7 +61,7 @@ void primary_link_set_state(uint64_t generation, enum replication_state state);
 void primary_link_set_lost_data(uint64_t generation, bool lost);
 void primary_link_set_history(
     uint64_t generation, enum primary_link_succession succession, uint64_t write_epoch);
-void primary_link_set_info(uint64_t generation, bool refused, int64_t new_writes);
+void primary_link_set_info(uint64_t generation, bool refused, int64_t new_changes);
 void primary_link_note_refusal(uint64_t generation); /* see has_refused_writes */
 void primary_link_set_failure(uint64_t generation, const char *text, bool given_up);
 void primary_link_count_bytes(size_t received);

@@ -146,9 +146,9 @@ static void replication_info_add_replication(struct buffer *out)
     rdb_copy_add_info(out);
     buffer_printf(out, "promotions:%u\r\n", role_count_promotions());
     struct role_takeover takeover = role_last_takeover();
-    if (takeover.discarded_writes > 0)
-        buffer_printf(out, "takeover_discarded_writes:%lld\r\ntakeover_ms_ago:%lld\r\n",
-            (long long)takeover.discarded_writes, (long long)(clock_boot_ms() - takeover.at_ms));
+    if (takeover.discarded_changes > 0)
+        buffer_printf(out, "takeover_discarded_changes:%lld\r\ntakeover_ms_ago:%lld\r\n",
+            (long long)takeover.discarded_changes, (long long)(clock_boot_ms() - takeover.at_ms));
     buffer_printf(out,
         "master_failover_state:%s\r\nmaster_replid:%s\r\nmaster_replid2:%s\r\n"
         "master_repl_offset:%lld\r\nsecond_repl_offset:%lld\r\n",

@@ -134,10 +134,10 @@ static bool role_apply_wanted(bool may_wait)
     }
     slot_queue_leave(&role_waiter);
     bool was_replica = target.host[0], will = wanted.host[0];
-    int64_t discarded_writes = was_replica && !will ? primary_link_status().new_writes : 0;
+    int64_t discarded_changes = was_replica && !will ? primary_link_status().new_changes : 0;
     pthread_mutex_lock(&mutex);
-    if (discarded_writes > 0)
-        takeover = (struct role_takeover){ discarded_writes, clock_boot_ms() };
+    if (will ? wanted.data == PRIMARY_DATA_OTHER : was_replica)
+        takeover = (struct role_takeover){ discarded_changes, clock_boot_ms() };
     struct node_id old_primary = target.node;
     role_set_target(&wanted);
     if (was_replica && !will) {
@@ -165,12 +165,12 @@ static bool role_apply_wanted(bool may_wait)
     postponed = false;
     primary_link_retarget(now.generation, will);
     role_after_change(&now, was_replica);
-    if (discarded_writes > 0)
+    if (discarded_changes > 0)
         log_write(LOG_WARNING,
-            "The former primary had accepted at least %lld writes after it restarted without its "
-            "data, and this node doesn't have them. If it runs slotd, it saves a copy of its keys "
-            "before it synchronizes",
-            (long long)discarded_writes);
+            "The former primary had accepted writes after it restarted without its data, and this "
+            "node doesn't have them (changes: at least %lld). If the former primary runs slotd, it "
+            "saves a copy of its keys before it synchronizes",
+            (long long)discarded_changes);
     return true;
 }
 

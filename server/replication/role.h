@@ -43,11 +43,11 @@ bool role_try_lead(void);
 bool role_follow_is_pending(void);
 /* How often this process has changed from a replica to a primary. Any thread. */
 unsigned role_count_promotions(void);
-/* The last promotion in which this process replaced a primary that had restarted without data and
- * accepted new writes. Any thread. */
+/* What the last promotion has discarded, if it replaced a primary that had restarted without data and
+ * accepted new writes. It is forgotten when this node joins another shard. Any thread. */
 struct role_takeover {
-    int64_t discarded_writes; /* a lower bound; 0: there was no such promotion */
-    int64_t at_ms;            /* clock_boot_ms() */
+    int64_t discarded_changes; /* a lower bound; 0: none are known */
+    int64_t at_ms;             /* clock_boot_ms() */
 };
 struct role_takeover role_last_takeover(void);
 

@@ -59,11 +59,16 @@ static void expect_discarded_writes_to_be_reported(unsigned redis_nodes, bool re
     }
     node_restart(replica);
     wait_until(30000, node_has_role(replica, "master") && node_in_sync(primary, replica));
-    cr_expect_eq(node_info_number(replica, "takeover_discarded_writes"), MORE_KEYS);
-    expect_found(port, "keys-lost", "problem", "without its data (at least 600)");
+    cr_expect_eq(node_info_number(replica, "takeover_discarded_changes"), MORE_KEYS);
+    expect_found(port, "keys-lost", "problem", "without its data (at least 600 changes)");
     slotctl("-p %d check --dismiss", port);
     slotctl("-p %d check", port);
     cr_expect_not(slotctl_printed("has lost"), "%s", slotctl_output);
+    if (!restarts_twice)
+        return;
+    wait_until(30000, (node_text(primary, "CLUSTER FAILOVER"), node_has_role(replica, "slave")));
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(cluster->nodes[1]));
+    wait_until(30000, !strstr(node_text(replica, "INFO replication"), "takeover_discarded"));
 }
 
 Test(loss_replicas, writes_that_a_late_takeover_has_discarded_are_reported, CASE_TEST)

@@ -175,6 +175,25 @@ Test(last_copy_replica, replica_does_not_synchronize_with_another_node_at_the_ad
         node_log_has(replica, "this replica keeps its data") || node_has_role(replica, "master"));
 }
 
+Test(last_copy_replica, keys_of_another_node_at_the_address_do_not_count_as_discarded, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start(2, 1, "%scluster-replica-no-failover yes\n", long_timeout);
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    cr_assert_eq(unlink(node_path(primary, "nodes.conf")), 0);
+    node_restart(primary);
+    node_expect(primary, "OK", "CLUSTER ADDSLOTSRANGE 0 16383");
+    wait_until(20000, strcmp(node_text(primary, "SET other value"), "OK") == 0);
+    int64_t connections = node_info_number(primary, "total_connections_received");
+    wait_until(20000, node_info_number(primary, "total_connections_received") >= connections + 2);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(replica, "master"));
+    cr_expect_null(strstr(node_text(replica, "INFO replication"), "takeover_discarded_changes"));
+}
+
 /* The primary may only have been started in the wrong directory. */
 Test(last_copy_replica, outdated_replica_does_not_replace_an_empty_node_at_the_address, CASE_TEST)
 {

@@ -40,7 +40,7 @@ static void end(void)
 
 TestSuite(lost_data, .init = begin, .fini = end, .timeout = 60);
 
-static int64_t new_writes; /* according to the last judgment */
+static int64_t new_changes; /* according to the last judgment */
 
 /* For a new process without keys, whose INFO has these lines, too. */
 static enum lost_data judge_with(struct lost_data_processes processes, const char *lines)
@@ -59,7 +59,7 @@ static enum lost_data judge_with(struct lost_data_processes processes, const cha
     buffer_free(&socket.input);
     close(fds[0]);
     close(fds[1]);
-    new_writes = processes.new_writes;
+    new_changes = processes.new_changes;
     return lost;
 }
 
@@ -264,17 +264,22 @@ Test(lost_data, only_writes_since_the_restart_count_as_new)
 {
     static const struct {
         const char *lines;
-        int64_t writes;
+        int64_t changes;
     } cases[] = {
-        { "db0:keys=2", 2 },
+        { "rdb_last_load_keys_loaded:0\r\ndb0:keys=2", 2 },
+        { "db0:keys=2", 0 },
         { "rdb_changes_since_last_save:7\r\ndb0:keys=2", 7 },
         { "rdb_saves:1", 0 }, /* for the full synchronization of a sibling */
+        { "aof_current_size:90\r\nrdb_changes_since_last_save:2", 2 },
         { "aof_current_size:90\r\nrdb_changes_since_last_save:2\r\ndb0:keys=2", 0 },
+        { "master_replid2:" STREAM
+          "\r\nsecond_repl_offset:9\r\nrdb_last_load_keys_loaded:3\r\nrdb_saves:1\r\ndb0:keys=5",
+            2 },
         { "loaded_from:nothing\r\nchanges_since_load:0\r\nrdb_changes_since_last_save:3", 0 },
         { "loaded_from:nothing\r\nchanges_since_load:3", 3 },
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         cr_expect_eq(judge(cases[i].lines), LOST_DATA_SOME, "%s", cases[i].lines);
-        cr_expect_eq(new_writes, cases[i].writes, "%s", cases[i].lines);
+        cr_expect_eq(new_changes, cases[i].changes, "%s", cases[i].lines);
     }
 }
