@@ -341,15 +341,20 @@ static void findings_add_wrong_shard(
         const struct model_node *other = model->nodes[i];
         if (other->slot_count == 0 ||
             (finding->slots != NULL && !slot_set_overlaps(finding->slots, &other->slots)) ||
-            !finding_has_figures(other) ||
-            strcmp(other->figures.replid, node->figures.replid2) != 0)
+            !finding_has_figures(other) || other == node)
+            continue;
+        /* The ID of the other primary changes when it restarts or is replaced. */
+        bool is_source = strcmp(other->figures.replid, node->figures.replid2) == 0;
+        if (!is_source &&
+            (2 * misplaced <= other->figures.keys || 2 * other->figures.keys <= misplaced))
             continue;
         char advice[sizeof finding->advice];
         size_t len = strlen(finding->text);
         text_print(finding->text + len, sizeof finding->text - len,
             ". It seems to have taken over with the data of %s, so the keys of its own shard may "
             "be lost",
-            finding_node_name(model, i).text);
+            is_source || finding->slots != NULL ? finding_node_name(model, i).text
+                                                : "another shard");
         memcpy(advice, finding->advice, sizeof advice);
         finding_advise(finding,
             "back up the files of the shard's other nodes now, before you start any that are down. "
@@ -455,9 +460,10 @@ static void findings_find_lost_target(
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY, "%s",
         open_slots_describe_lost_target(model, target).text);
     finding_advise(finding,
-        "copy the files of that node before you start it. If it rejoins as a replica, it deletes "
-        "its keys, and you have to restore them from the copy with slotctl restore FILE --missing. "
-        "Otherwise run slotctl check again. To give up these keys, run slotctl resume %u --forget",
+        "copy the files of that node first, and then follow any other advice about it. "
+        "If it doesn't return, or rejoins as a replica and deletes its keys, restore them from "
+        "the copy with slotctl restore FILE --missing. Otherwise run slotctl check again. To end "
+        "this warning and the protection of these keys, run slotctl resume %u --forget",
         target->operation);
 }
 

@@ -113,15 +113,23 @@ static void findings_advise_return(struct finding *finding, const struct model *
     const struct model_node *node = model->nodes[index], *entry = finding_entry(model);
     struct finding_text usual = recovery_advise_return(model, index);
     struct finding_text hang = recovery_warn_of_hang(model, index);
-    if (entry != NULL && !node->replica &&
-        (recovery_may_run(model, node, "valkey") || recovery_may_run(model, node, "redis")))
+    bool may_claim =
+        entry != NULL && !node->replica &&
+        (recovery_may_run(model, node, "valkey") || recovery_may_run(model, node, "redis"));
+    if (may_claim && node_id_equal(&model->lost_target.node, &node->id))
+        finding_advise(finding,
+            "%sdon't start it with its nodes.conf: slots were being moved to it, and Redis and "
+            "Valkey can then claim slots with outdated keys. Run %s resume %u --forget and then "
+            "slotctl remove %s, restore its keys from the copy, and add an empty node instead",
+            hang.text, finding_command(model, entry).text, model->lost_target.operation,
+            finding->name);
+    else if (may_claim)
         finding_advise(finding,
             "%sif slots were being moved to it when it failed, don't start it with its nodes.conf: "
             "Redis and Valkey can then claim slots with outdated keys, and other nodes delete the "
             "newer ones. The same can happen if slotctl fix has reassigned some of its slots to a "
             "node that runs Redis 7.0.12 to 7.2.1. In both cases, keep its files, run %s remove "
-            "%s, "
-            "and add an empty node instead. Otherwise, %s",
+            "%s, and add an empty node instead. Otherwise, %s",
             hang.text, finding_command(model, entry).text, finding->name, usual.text);
     else
         finding_advise(finding, "%s%s", hang.text, usual.text);

@@ -370,7 +370,8 @@ static void findings_advise_takeover(
     memcpy(then, finding->advice, sizeof then);
     if (is_urgent)
         finding_advise(finding, "%s. Next, %s", election.text, then);
-    else if (majority_advise(model, risk, index, &first))
+    else if (majority_advise(model, risk, index, &first) ||
+             majority_advise_on_migration(model, index, &first))
         finding_advise(finding, "%s. After that, %s", first.text, then);
 }
 

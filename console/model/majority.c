@@ -122,6 +122,52 @@ bool majority_advise(
     return true;
 }
 
+static unsigned majority_count_running_replicas(const struct model *model, int shard)
+{
+    int replicas[MODEL_REPLICAS_MAX];
+    unsigned running = 0;
+    for (unsigned r = model_shard_replicas(model, shard, replicas); r-- > 0;)
+        running += !model_node_is_lost(model->nodes[replicas[r]]);
+    return running;
+}
+
+/* A Redis or Valkey replica that its shard can spare; or MODEL_NOBODY. */
+static int majority_find_migrant(const struct model *model)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->replica && node->shard >= 0 && finding_has_figures(node) &&
+            !model_node_is_slotd(node) &&
+            strcmp(node->settings.values[SETTING_REPLICA_MIGRATION], "no") != 0 &&
+            majority_count_running_replicas(model, node->shard) >
+                setting_number(&node->settings, SETTING_MIGRATION_BARRIER, 1))
+            return i;
+    }
+    return MODEL_NOBODY;
+}
+
+/* Without a majority, the other primary can't be marked as failed. So it counts as an orphan for a
+ * moment when the cluster is up again. */
+bool majority_advise_on_migration(const struct model *model, int primary, struct error *first)
+{
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *orphan = model->nodes[i];
+        if (i == primary || orphan->slot_count == 0 || !model_node_is_lost(orphan) ||
+            takeover_can_be_elected(model, orphan) ||
+            majority_count_running_replicas(model, orphan->shard) > 0)
+            continue;
+        int migrant = majority_find_migrant(model);
+        if (migrant != MODEL_NOBODY)
+            error_set(first,
+                "first run CONFIG SET cluster-allow-replica-migration no on all replicas, and undo "
+                "it when all slots are served: %s could otherwise replace %s without any of its "
+                "keys",
+                finding_node_name(model, migrant).text, finding_node_name(model, i).text);
+        return migrant != MODEL_NOBODY;
+    }
+    return false;
+}
+
 /* The election is also what keeps a replica from copying a primary that comes back empty. So it is
  * stopped only if another node is known to have more. */
 static bool majority_should_stop_election(

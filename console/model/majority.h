@@ -25,6 +25,9 @@ bool majority_endangers_others(
  * the majority. False: no other shard is at risk. */
 bool majority_advise(
     const struct model *model, const struct majority_risk *risk, int primary, struct error *first);
+/* Sets `first` to what to do before this lost primary's shard is recovered, if a Redis or Valkey
+ * replica could then migrate to another lost primary, and be elected with the wrong keys. */
+bool majority_advise_on_migration(const struct model *model, int primary, struct error *first);
 /* Whether the majority is about to elect a replica of this lost primary that lacks keys which may
  * exist elsewhere. */
 bool majority_elects_outdated(const struct model *model, int primary);

@@ -686,3 +686,22 @@ Test(console_findings, a_replica_without_json_is_no_copy, VARIANT_TEST)
     cr_expect_eq(slotctl("-p %d --dry-run import %s", target, node_address(replica)), 0);
     cr_expect(slotctl_printed("or JSON documents that its primary lacks"), "%s", slotctl_output);
 }
+
+Test(console_findings, a_takeover_with_foreign_keys_is_reported_after_a_restart_of_their_owner,
+    CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(
+        2, 1, "appendonly yes\nrepl-diskless-sync-delay 0\ncluster-allow-replica-migration no\n");
+    struct node *old = cluster->nodes[0], *next = cluster->nodes[1],
+                *replica = cluster_replica_of(cluster, old);
+    cluster_fill(cluster, "{06S}", 100);
+    wait_until(20000, node_in_sync(replica, old));
+    node_expect(next, "OK", "CONFIG SET repl-diskless-sync-delay 600");
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_id(next));
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(next, "slave"));
+    node_kill(old);
+    node_restart(old);
+    expect_found(node_port(old), "keys-elsewhere", "problem", "its own shard may be lost");
+}

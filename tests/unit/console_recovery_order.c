@@ -278,3 +278,42 @@ Test(console_recovery_order, only_an_election_that_loses_keys_delays_another_sha
         BYTES("cluster-replica-validity-factor"), BYTES("0"));
     cr_expect_not(fix_takes_over(5460));
 }
+
+/* 7001 has two replicas, and 7002 has none that is running. */
+Test(console_recovery_order, a_spare_redis_replica_is_kept_from_migrating_to_a_dead_primary)
+{
+    static const char first[] = "first run CONFIG SET cluster-allow-replica-migration no";
+    struct model_node *spare = model->nodes[fake_cluster_find(model, 7004)];
+    for (int port = 7004; port <= 7005; port++)
+        strcpy(model->nodes[fake_cluster_find(model, port)]->figures.version, "slotd 1.0.0");
+    for (int port = 7001; port <= 7002; port++)
+        fake_cluster_silence(model, port);
+    cr_expect_null(strstr(advice_for(7001), first), "%s", advice_for(7001));
+    strcpy(spare->figures.version, "redis 7.0.15");
+    fake_cluster_update(model);
+    cr_expect_eq(strstr(advice_for(7001), first), advice_for(7001), "%s", advice_for(7001));
+    cr_expect_null(strstr(advice_for(7002), first), "%s", advice_for(7002));
+    strcpy(spare->settings.values[SETTING_REPLICA_MIGRATION], "no");
+    fake_cluster_update(model);
+    cr_expect_null(strstr(advice_for(7001), first), "%s", advice_for(7001));
+}
+
+Test(console_recovery_order, a_redis_target_that_has_died_is_not_started_again)
+{
+    int spare = fake_cluster_find(model, 7005);
+    struct model_node *target = model->nodes[spare];
+    for (int viewer = 0; viewer < 5; viewer++) {
+        struct model_view_node *line =
+            (void *)(uintptr_t)model_find_line(model, viewer, spare)->node;
+        line->primary = (struct node_id){};
+        line->flags = (line->flags & ~NODE_REPLICA) | NODE_PRIMARY;
+    }
+    strcpy(target->figures.version, "redis 7.0.15");
+    fake_cluster_kill(model, 7005);
+    model->lost_target = (struct model_lost_target){ 3, target->id };
+    fake_cluster_update(model);
+    const struct finding *down = fake_cluster_finding(model, "node-down");
+    cr_assert_not_null(down);
+    cr_expect(
+        strstr(down->advice, "resume 3 --forget and then slotctl remove 7005"), "%s", down->advice);
+}
