@@ -42,6 +42,16 @@ static const char *lost_keys_describe_rollback(
                : "was restarted with an older RDB file";
 }
 
+/* Whether the file predates a move out of the shard, so that the missing writes may only be the
+ * deletions of the moved keys. Depending on the server, it has deleted, hidden or imported them. */
+static bool lost_keys_has_loaded_moved_keys(
+    const struct model_last_seen *seen, const struct model_node *node)
+{
+    const struct model_figures *figures = &node->figures;
+    return figures->loaded_keys > seen->keys &&
+           (figures->keys == seen->keys || node->hidden_keys > 0 || node->view.move_count > 0);
+}
+
 bool lost_keys_find_rollback(const struct model *model, int primary,
     const struct model_last_seen *seen, int64_t wall, struct model_event *loss)
 {
@@ -54,6 +64,7 @@ bool lost_keys_find_rollback(const struct model *model, int primary,
      * restored. */
     bool certain = !lost_keys_was_last_copy(seen, node) &&
                    recovery_count_rolled_back(seen, node) > 0 &&
+                   !lost_keys_has_loaded_moved_keys(seen, node) &&
                    !(seen->is_replica && (recovery_may_be_control(bytes) || seen->expires > 0));
     *loss = lost_keys_event(&node->id, wall, certain);
     text_print(loss->text, sizeof loss->text, "shard %s %s lost at least %s of writes: %s %s",

@@ -122,28 +122,26 @@ bool majority_advise(
     return true;
 }
 
-static unsigned majority_count_running_replicas(const struct model *model, int shard)
+/* A Redis or Valkey replica that another shard than this one can spare once all its replicas are
+ * running; or MODEL_NOBODY. */
+static int majority_find_migrant(const struct model *model, int shard)
 {
     int replicas[MODEL_REPLICAS_MAX];
-    unsigned running = 0;
-    for (unsigned r = model_shard_replicas(model, shard, replicas); r-- > 0;)
-        running += !model_node_is_lost(model->nodes[replicas[r]]);
-    return running;
-}
-
-/* A Redis or Valkey replica that its shard can spare; or MODEL_NOBODY. */
-static int majority_find_migrant(const struct model *model)
-{
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        if (node->replica && node->shard >= 0 && finding_has_figures(node) &&
-            !model_node_is_slotd(node) &&
+        if (node->replica && node->shard >= 0 && node->shard != shard &&
+            (recovery_may_run(model, node, "redis") || recovery_may_run(model, node, "valkey")) &&
             strcmp(node->settings.values[SETTING_REPLICA_MIGRATION], "no") != 0 &&
-            majority_count_running_replicas(model, node->shard) >
+            model_shard_replicas(model, node->shard, replicas) >
                 setting_number(&node->settings, SETTING_MIGRATION_BARRIER, 1))
             return i;
     }
     return MODEL_NOBODY;
+}
+
+static bool majority_is_running(const struct model *model, int index)
+{
+    return !model_node_is_lost(model->nodes[index]);
 }
 
 /* Without a majority, the other primary can't be marked as failed. So it counts as an orphan for a
@@ -154,14 +152,14 @@ bool majority_advise_on_migration(const struct model *model, int primary, struct
         const struct model_node *orphan = model->nodes[i];
         if (i == primary || orphan->slot_count == 0 || !model_node_is_lost(orphan) ||
             takeover_can_be_elected(model, orphan) ||
-            majority_count_running_replicas(model, orphan->shard) > 0)
+            model_find_replica(model, i, majority_is_running) != MODEL_NOBODY)
             continue;
-        int migrant = majority_find_migrant(model);
+        int migrant = majority_find_migrant(model, orphan->shard);
         if (migrant != MODEL_NOBODY)
             error_set(first,
-                "first run CONFIG SET cluster-allow-replica-migration no on all replicas, and undo "
-                "it when all slots are served: %s could otherwise replace %s without any of its "
-                "keys",
+                "first run CONFIG SET cluster-allow-replica-migration no on all replicas, start no "
+                "node without that directive, and undo it when all slots are served: %s could "
+                "otherwise replace %s without any of its keys",
                 finding_node_name(model, migrant).text, finding_node_name(model, i).text);
         return migrant != MODEL_NOBODY;
     }

@@ -454,7 +454,10 @@ static int64_t lost_data_count_new_changes(struct bytes info, const struct lost_
     int64_t loaded = keys; /* Redis 6 doesn't report it */
     number_parse(lost_data_find(info, loaded_field), &loaded);
     int64_t added = answer->has_other_origin ? keys : keys - MAX(loaded, 0);
-    return MAX(changes - MIN(libraries, (int64_t)libraries_count()), MAX(added, 0));
+    changes = MAX(changes - MIN(libraries, (int64_t)libraries_count()), 0);
+    if (!is_slotd && added < 0) /* Valkey and Redis 8 delete loaded keys of other shards' slots */
+        changes += added;
+    return MAX(changes, MAX(added, 0));
 }
 
 static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,

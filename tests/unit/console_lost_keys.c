@@ -694,6 +694,11 @@ Test(console_lost_keys, a_rollback_is_found_without_a_change_in_the_number_of_ke
     model->nodes[fake_cluster_find(model, 7001)]->figures.keys--;
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST);
     cr_expect(strstr(loss.text, "It now has 5,460 keys instead of 5,461"), "%s", loss.text);
+    come_back(scratch_printf(info, "old"))->last_seen.unsaved_changes = 1;
+    cr_expect(compare(&loss) == LOST_KEYS_LOST && loss.severity == MODEL_BAD);
+    struct model_figures *figures = &model->nodes[fake_cluster_find(model, 7001)]->figures;
+    figures->loaded_keys = ALL + 55;
+    cr_expect(compare(&loss) == LOST_KEYS_LOST && loss.severity == MODEL_NEUTRAL, "55 had moved");
     come_back_unseen(scratch_printf(info, "old"), true);
     struct model_last_seen *primary = &model->nodes[fake_cluster_find(model, 7001)]->last_seen;
     primary->keys = ALL;

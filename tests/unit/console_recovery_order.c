@@ -293,6 +293,8 @@ Test(console_recovery_order, a_spare_redis_replica_is_kept_from_migrating_to_a_d
     fake_cluster_update(model);
     cr_expect_eq(strstr(advice_for(7001), first), advice_for(7001), "%s", advice_for(7001));
     cr_expect_null(strstr(advice_for(7002), first), "%s", advice_for(7002));
+    fake_cluster_silence(model, 7005); /* it may be started before 7002 */
+    cr_expect_eq(strstr(advice_for(7001), first), advice_for(7001), "%s", advice_for(7001));
     strcpy(spare->settings.values[SETTING_REPLICA_MIGRATION], "no");
     fake_cluster_update(model);
     cr_expect_null(strstr(advice_for(7001), first), "%s", advice_for(7001));

@@ -268,6 +268,9 @@ Test(lost_data, only_writes_since_the_restart_count_as_new)
     } cases[] = {
         { "rdb_last_load_keys_loaded:0\r\ndb0:keys=2", 2 },
         { "db0:keys=2", 0 },
+        { "master_replid2:" STREAM "\r\nsecond_repl_offset:9\r\nrdb_last_load_keys_loaded:8\r\n"
+          "rdb_changes_since_last_save:3\r\ndb0:keys=5",
+            0 },
         { "rdb_changes_since_last_save:7\r\ndb0:keys=2", 7 },
         { "rdb_saves:1", 0 }, /* for the full synchronization of a sibling */
         { "aof_current_size:90\r\nrdb_changes_since_last_save:2", 2 },
