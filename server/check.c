@@ -14,6 +14,7 @@
 #include "server/sys/clock.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -296,6 +297,7 @@ static bool check_aof(const char *path, const struct check_options *options, str
 
 int check_aof_main(int argc, char **argv)
 {
+    signal(SIGXFSZ, SIG_IGN); /* a copy that exceeds `ulimit -f` fails as on a full disk */
     struct error error;
     struct check_options options = { .fix = argc > 1 && strcmp(argv[1], "--fix") == 0, .at = -1 };
     bool has_offset = options.fix && argc > 3 && strcmp(argv[2], "--at") == 0 &&
