@@ -2,6 +2,7 @@
  * an operation that has moved keys or has promoted or refilled a replica polls the nodes once more
  * before it reports success. */
 #include "console/client/client.h"
+#include "console/model/format.h"
 #include "console/model/model.h"
 #include "console/operation/last_seen.h"
 #include "console/operation/step.h"
@@ -34,6 +35,21 @@ static const char *step_finish_find_fault(
         return NULL;
     return node->contact >= MODEL_NO_ANSWER ? step_finish_silent
                                             : step_finish_find_restart(operation, step->node);
+}
+
+/* Moved slots that no node claims, as after another tool has closed them at the same time. A repair
+ * may have found them that way. */
+static struct slot_set step_finish_find_unowned(const struct operation *operation)
+{
+    const struct plan *plan = &operation->plan;
+    const struct model_slot *slots = operation->options.model->slots;
+    struct slot_set unowned = {};
+    for (size_t i = 0; i < plan->step_count && plan->kind != PLAN_REPAIR; i++)
+        for (unsigned s = 0; plan->steps[i].kind == PLAN_MOVE && s < SLOT_COUNT; s++)
+            if (slot_set_has(plan->steps[i].slots, s) &&
+                (slots[s].owner == MODEL_NOBODY || slots[s].denied))
+                slot_set_add(&unowned, s);
+    return unowned;
 }
 
 /* The step that refills a replica after a repair has emptied it; or NULL. */
@@ -82,11 +98,17 @@ static void step_finish_decide(struct operation *operation)
         step_finish_save_loss(operation, failover->node, failover->node);
     if (failover != NULL && plan->mode == PLAN_FAILOVER_PLAIN)
         step_finish_save_loss(operation, failover->peer, failover->node);
-    if (fault == NULL)
+    struct slot_set unowned = step_finish_find_unowned(operation);
+    if (fault == NULL && slot_set_is_empty(&unowned))
         step_end_succeeded(operation);
-    else if (fault == step_finish_silent && !operation->cancelling &&
+    else if ((fault == NULL || fault == step_finish_silent) && !operation->cancelling &&
              client_now() - operation->step_started < SILENCE_MS)
         step_later(operation, STEP_RETRY_MS, step_finish_poll);
+    else if (fault == NULL)
+        step_end(operation, OPERATION_FAILED,
+            "all steps are done, but no node claims %s: another tool may have interfered. See "
+            "slotctl check",
+            format_slots(&unowned).text);
     else
         step_end(operation, OPERATION_FAILED,
             "all steps are done, but %s %s, so keys may have been lost: run slotctl check before "

@@ -607,6 +607,22 @@ Test(console_at_once, a_slot_that_was_closed_by_hand_is_opened_again, CASE_TEST)
     cr_expect_eq(node_integer(cluster->nodes[1], "DBSIZE"), SLOTCTL_BALLAST);
 }
 
+Test(console_at_once, a_move_fails_if_a_slot_has_lost_its_new_owner, LONG_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "cluster-require-full-coverage no\n");
+    struct node *target = cluster->nodes[1];
+    const char *output = scratch_path("reshard.out");
+    int status;
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --move-method keys reshard --to %d --range 0-1 --yes %s",
+                    node_port(target), node_port(target), slotctl_add_ballast(cluster, 1)));
+    wait_until(LIMIT_MS, strstr(node_text(target, "CLUSTER NODES"), "connected 0 "));
+    node_expect(target, "OK", "CLUSTER DELSLOTS 0");
+    waitpid(pid, &status, 0);
+    const char *text = file_read(output, NULL);
+    cr_expect(status != 0 && strstr(text, "no node claims slot 0"), "%s", text);
+}
+
 /* Redis 8.6 hides the keys of the closed slot, and they can't be counted while another is open. */
 Test(console_at_once, keys_of_a_slot_that_was_closed_by_hand_are_not_reported_as_lost, LONG_TEST)
 {
