@@ -324,6 +324,7 @@ Test(console_follow, keys_refused_before_and_while_following_are_all_reported)
     node_expect(source, "1", "HSETEX later EX 100000 FIELDS 1 field value");
     kill(import, SIGUSR1);
     expect_end(1, "2 keys refused: first, later");
+    cr_expect(has_printed("is missing here or has an older value"));
 }
 
 Test(console_follow, continues_after_a_deletion_that_is_denied, CASE_TEST)
