@@ -159,6 +159,23 @@ static void rolling_warn_of_sync_obstacles(
     }
 }
 
+/* A restart usually causes a full sync. This only warns, because the command may be an upgrade. */
+static void rolling_warn_of_old_replicas(struct cli *cli, const struct cli_nodes *nodes)
+{
+    const struct model *model = cli->model;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        if (primary != MODEL_NOBODY && cli_nodes_include(nodes, &node->id) &&
+            !model_node_reads_now(node, model->nodes[primary]))
+            cli_announce(cli,
+                "warning: %s (%s) may be unable to read the RDB format of its primary %s, so a "
+                "restart can leave it without keys. Continue only if the command upgrades it",
+                finding_node_name(model, i).text, node->figures.version,
+                finding_node_name(model, primary).text);
+    }
+}
+
 static bool rolling_check_moves(struct bytes clients, struct error *error)
 {
     for (struct other other; step_others_next(&clients, &other);)
@@ -351,6 +368,8 @@ int rolling_check_plan(struct cli *cli, const struct cli_nodes *nodes,
         rolling_note_needed_replicas(cli, nodes);
         rolling_warn_of_only_copy(cli, nodes);
     }
+    if (code == CLI_DONE && program == NULL)
+        rolling_warn_of_old_replicas(cli, nodes);
     if (code == CLI_DONE && !rolling_to_is_slotd(program))
         rolling_warn_of_sync_obstacles(cli, nodes, synced);
     return code;

@@ -1,4 +1,5 @@
 /* The table "Other servers" of the README: each test checks one row, in both directions. */
+#include "tests/support/expect_finding.h"
 #include "tests/support/file.h"
 #include "tests/support/scratch.h"
 #include "tests/support/slotctl.h"
@@ -250,6 +251,33 @@ Test(versions, create_mentions_a_replica_that_is_older_than_its_primary, CASE_TE
     }
     expect_done("--dry-run create --replicas 1%s", addresses);
     cr_expect(slotctl_printed("can read the primary's data format"), "%s", slotctl_output);
+}
+
+/* The replica can continue the stream of its newer primary, but can't load a snapshot. */
+Test(versions, a_replica_that_a_full_sync_empties_is_warned_of, CASE_TEST)
+{
+    setenv("SERVER", "redis-server", 1);
+    struct cluster *cluster = cluster_start(2, 0, "repl-diskless-sync-delay 0\n");
+    struct node *old = cluster->nodes[0],
+                *next = cluster_add_node(cluster, node_find_peer("valkey"));
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "{06S}", 100);
+    expect_done("-p %d --yes add %s --to %d", port, node_address(next), node_port(old));
+    expect_done("-p %d --yes failover %d --accept-loss", port, node_port(next));
+    wait_until(20000, node_in_sync(old, next));
+    slotctl("-p %d --dry-run rolling --at %d true", port, node_port(old));
+    cr_expect(slotctl_printed("only if the command upgrades it"), "%s", slotctl_output);
+    node_expect(next, "OK", "CONFIG SET repl-backlog-size 16384 repl-diskless-sync-delay 0");
+    node_pause(old);
+    node_text(next, "CLIENT KILL TYPE replica");
+    for (int i = 0; i < 50; i++) /* more than the backlog holds */
+        node_expect(next, "OK", "SET {06S}large %s", scratch_printf("%060000d", i));
+    node_resume(old);
+    wait_until(20000, strcmp(node_text(old, "DBSIZE"), "0") == 0);
+    expect_found(port, "replica-empty", "warning", "has none of the 101 keys");
+    expect_done(
+        "-p %d --yes config set cluster-replica-no-failover yes --at %d", port, node_port(old));
+    wait_until(20000, (slotctl("-p %d check", port), !slotctl_printed("may be elected")));
 }
 
 static int64_t count_pongs(struct node *node)
