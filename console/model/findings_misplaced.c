@@ -343,10 +343,11 @@ static void findings_add_wrong_shard(
             (finding->slots != NULL && !slot_set_overlaps(finding->slots, &other->slots)) ||
             !finding_has_figures(other) || other == node)
             continue;
-        /* The ID of the other primary changes when it restarts or is replaced. */
+        /* The ID of the other primary changes when it restarts or is replaced. A similar number of
+         * keys is a hint, too, unless an unfinished move may have brought them. */
         bool is_source = strcmp(other->figures.replid, node->figures.replid2) == 0;
-        if (!is_source &&
-            (2 * misplaced <= other->figures.keys || 2 * other->figures.keys <= misplaced))
+        if (!is_source && (model->open > 0 || 2 * misplaced <= other->figures.keys ||
+                              2 * other->figures.keys <= misplaced))
             continue;
         char advice[sizeof finding->advice];
         size_t len = strlen(finding->text);

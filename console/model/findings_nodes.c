@@ -104,6 +104,28 @@ static void findings_advise_saving_first(
         save.text, findings_restore_advice, then);
 }
 
+/* For a Redis or Valkey node that is known to have been receiving slots. `hang` goes first. */
+static void findings_advise_on_lost_target(
+    struct finding *finding, const struct model *model, int index, const char *hang)
+{
+    struct client_command slotctl = finding_command(model, finding_entry(model));
+    int replica = recovery_find(model, index, MODEL_NOBODY).replica;
+    finding_advise(finding,
+        "%sdon't start it with its nodes.conf: slots were being moved to it, and Redis and Valkey "
+        "can then claim slots with outdated keys. ",
+        hang);
+    size_t len = strlen(finding->advice);
+    if (replica != MODEL_NOBODY)
+        text_print(finding->advice + len, sizeof finding->advice - len,
+            "Run %s failover %s --takeover, and then slotctl check again", slotctl.text,
+            finding_node_name(model, replica).text);
+    else
+        text_print(finding->advice + len, sizeof finding->advice - len,
+            "Run %s resume %u --forget and then %s remove %s, restore its keys from the copy, and "
+            "add an empty node instead",
+            slotctl.text, model->lost_target.operation, slotctl.text, finding->name);
+}
+
 /* A Redis or Valkey node that was receiving slots when it failed may have saved a claim that no
  * other node has heard of. When it returns, it can take these slots, and with them all its former
  * ones. A Redis node without slots doesn't notice that it has been replaced, and continues to
@@ -117,12 +139,7 @@ static void findings_advise_return(struct finding *finding, const struct model *
         entry != NULL && !node->replica &&
         (recovery_may_run(model, node, "valkey") || recovery_may_run(model, node, "redis"));
     if (may_claim && node_id_equal(&model->lost_target.node, &node->id))
-        finding_advise(finding,
-            "%sdon't start it with its nodes.conf: slots were being moved to it, and Redis and "
-            "Valkey can then claim slots with outdated keys. Run %s resume %u --forget and then "
-            "slotctl remove %s, restore its keys from the copy, and add an empty node instead",
-            hang.text, finding_command(model, entry).text, model->lost_target.operation,
-            finding->name);
+        findings_advise_on_lost_target(finding, model, index, hang.text);
     else if (may_claim)
         finding_advise(finding,
             "%sif slots were being moved to it when it failed, don't start it with its nodes.conf: "

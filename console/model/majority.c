@@ -157,10 +157,12 @@ bool majority_advise_on_migration(const struct model *model, int primary, struct
         int migrant = majority_find_migrant(model, orphan->shard);
         if (migrant != MODEL_NOBODY)
             error_set(first,
-                "first run CONFIG SET cluster-allow-replica-migration no on all replicas, start no "
-                "node without that directive, and undo it when all slots are served: %s could "
-                "otherwise replace %s without any of its keys",
-                finding_node_name(model, migrant).text, finding_node_name(model, i).text);
+                "don't start %s yet: first run CONFIG SET cluster-allow-replica-migration no on "
+                "all "
+                "replicas, add that directive to the nodes that are down, and undo both when all "
+                "slots are served. %s could otherwise replace %s without any of its keys",
+                finding_node_name(model, primary).text, finding_node_name(model, migrant).text,
+                finding_node_name(model, i).text);
         return migrant != MODEL_NOBODY;
     }
     return false;

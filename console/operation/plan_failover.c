@@ -269,7 +269,8 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         struct error first;
         bool endangers = majority_endangers_others(model, primary, NULL, &first);
         plan_failover_add_losses(plan, &recovery);
-        if (mode == PLAN_FAILOVER_FORCE && recovery.has_votes && !recovery.can_be_elected)
+        if (mode == PLAN_FAILOVER_FORCE && !recovery.can_be_elected &&
+            (recovery.has_votes || model->nodes[primary]->slot_count == 0))
             plan_note(plan,
                 "warning: %s may be unable to win an election. In that case, only --takeover can "
                 "promote it",

@@ -176,9 +176,9 @@ static void step_failover_on_role(
     } else if (waited >= LIMIT_MS && operation->plan.mode == PLAN_FAILOVER_FORCE) {
         step_failover_fail(operation,
             "the majority of primaries didn't vote for it; see their logs. If they deny the vote "
-            "because of the config epoch of a slot, use slotctl failover --takeover. Otherwise, on "
-            "Redis, wait four node timeouts before you try again, or the next attempt can fail, "
-            "too, or lose writes");
+            "because of the config epoch of a slot, or the shard has no slots, use slotctl "
+            "failover --takeover. Otherwise, on Redis, wait four node timeouts before you try "
+            "again, or the next attempt can fail, too, or lose writes");
     } else if (waited >= LIMIT_MS) {
         step_failover_fail(operation,
             "the majority of primaries didn't vote for it, or the primary refused or "

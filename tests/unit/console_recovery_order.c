@@ -282,7 +282,7 @@ Test(console_recovery_order, only_an_election_that_loses_keys_delays_another_sha
 /* 7001 has two replicas, and 7002 has none that is running. */
 Test(console_recovery_order, a_spare_redis_replica_is_kept_from_migrating_to_a_dead_primary)
 {
-    static const char first[] = "first run CONFIG SET cluster-allow-replica-migration no";
+    static const char first[] = "don't start 7001 yet: first run CONFIG SET cluster-allow-replica";
     struct model_node *spare = model->nodes[fake_cluster_find(model, 7004)];
     for (int port = 7004; port <= 7005; port++)
         strcpy(model->nodes[fake_cluster_find(model, port)]->figures.version, "slotd 1.0.0");
@@ -292,7 +292,7 @@ Test(console_recovery_order, a_spare_redis_replica_is_kept_from_migrating_to_a_d
     strcpy(spare->figures.version, "redis 7.0.15");
     fake_cluster_update(model);
     cr_expect_eq(strstr(advice_for(7001), first), advice_for(7001), "%s", advice_for(7001));
-    cr_expect_null(strstr(advice_for(7002), first), "%s", advice_for(7002));
+    cr_expect_null(strstr(advice_for(7002), "replica-migration"), "%s", advice_for(7002));
     fake_cluster_silence(model, 7005); /* it may be started before 7002 */
     cr_expect_eq(strstr(advice_for(7001), first), advice_for(7001), "%s", advice_for(7001));
     strcpy(spare->settings.values[SETTING_REPLICA_MIGRATION], "no");
@@ -316,6 +316,13 @@ Test(console_recovery_order, a_redis_target_that_has_died_is_not_started_again)
     fake_cluster_update(model);
     const struct finding *down = fake_cluster_finding(model, "node-down");
     cr_assert_not_null(down);
-    cr_expect(
-        strstr(down->advice, "resume 3 --forget and then slotctl remove 7005"), "%s", down->advice);
+    cr_expect(strstr(down->advice, "resume 3 --forget and then slotctl -h"), "%s", down->advice);
+    for (int viewer = 0; viewer < 5; viewer++) {
+        const struct model_view_line *line =
+            model_find_line(model, viewer, fake_cluster_find(model, 7004));
+        ((struct model_view_node *)(uintptr_t)line->node)->primary = target->id;
+    }
+    fake_cluster_update(model);
+    down = fake_cluster_finding(model, "node-down");
+    cr_expect(strstr(down->advice, "failover 7004 --takeover"), "%s", down->advice);
 }
