@@ -303,6 +303,14 @@ static void rolling_name_rest(const struct rolling *rolling)
             "%s may lack writes, so don't fail over to it before it has had a full sync, unless "
             "slotctl check advises that because its primary has failed\n",
             node->name);
+    int primary =
+        index != MODEL_NOBODY ? model_find_id(model, &model->nodes[index]->primary) : MODEL_NOBODY;
+    if (primary != MODEL_NOBODY && !model->nodes[index]->figures.link_up &&
+        !model_node_reads_all(model->nodes[index], model->nodes[primary]))
+        buffer_printf(&error,
+            "rolling continues only when all replicas are in sync. If %s can't read the data of "
+            "its primary, first upgrade it by hand, or use slotctl replace\n",
+            node->name);
     if (model->log.loss_count > 0)
         buffer_append_text(&error, "don't continue before you know why keys were lost, and make "
                                    "sure that the command restarts only one node\n");

@@ -140,6 +140,12 @@ static void rolling_warn_of_only_copy(struct cli *cli, const struct cli_nodes *n
     }
 }
 
+/* The node that this one will follow when it is restarted; or MODEL_NOBODY. */
+static int rolling_find_next_primary(const struct model *model, const struct model_node *node)
+{
+    return node->replica ? model_find_id(model, &node->primary) : model_best_replica(model, node);
+}
+
 /* This is only a warning: the restart may remove the obstacle, or cause a full sync by itself. */
 static void rolling_warn_of_sync_obstacles(
     struct cli *cli, const struct cli_nodes *nodes, const struct cli_nodes *synced)
@@ -147,8 +153,7 @@ static void rolling_warn_of_sync_obstacles(
     const struct model *model = cli->model;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        int primary =
-            node->replica ? model_find_id(model, &node->primary) : model_best_replica(model, node);
+        int primary = rolling_find_next_primary(model, node);
         struct error obstacle;
         if (primary != MODEL_NOBODY && cli_nodes_include(nodes, &node->id) &&
             (cli_nodes_include(synced, &node->id) ||
@@ -165,11 +170,11 @@ static void rolling_warn_of_old_replicas(struct cli *cli, const struct cli_nodes
     const struct model *model = cli->model;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+        int primary = rolling_find_next_primary(model, node);
         if (primary != MODEL_NOBODY && cli_nodes_include(nodes, &node->id) &&
             !model_node_reads_now(node, model->nodes[primary]))
             cli_announce(cli,
-                "warning: %s (%s) may be unable to read the RDB format of its primary %s, so a "
+                "warning: %s (%s) may be unable to read the RDB format of %s, so a "
                 "restart can leave it without keys. Continue only if the command upgrades it",
                 finding_node_name(model, i).text, node->figures.version,
                 finding_node_name(model, primary).text);
