@@ -109,7 +109,8 @@ static void findings_advise_on_lost_target(
     struct finding *finding, const struct model *model, int index, const char *hang)
 {
     struct client_command slotctl = finding_command(model, finding_entry(model));
-    int replica = recovery_find(model, index, MODEL_NOBODY).replica;
+    struct recovery recovery = recovery_find(model, index, MODEL_NOBODY);
+    int replica = recovery.copy != RECOVERY_NO_COPY ? recovery.replica : MODEL_NOBODY;
     finding_advise(finding,
         "%sdon't start it with its nodes.conf: slots were being moved to it, and Redis and Valkey "
         "can then claim slots with outdated keys. ",
@@ -121,8 +122,8 @@ static void findings_advise_on_lost_target(
             finding_node_name(model, replica).text);
     else
         text_print(finding->advice + len, sizeof finding->advice - len,
-            "Run %s resume %u --forget and then %s remove %s, restore its keys from the copy, and "
-            "add an empty node instead",
+            "Run %s resume %u --forget, remove any replicas of it, and run %s remove %s. Then "
+            "restore its keys from the copy, and add an empty node instead",
             slotctl.text, model->lost_target.operation, slotctl.text, finding->name);
 }
 

@@ -316,7 +316,7 @@ Test(console_recovery_order, a_redis_target_that_has_died_is_not_started_again)
     fake_cluster_update(model);
     const struct finding *down = fake_cluster_finding(model, "node-down");
     cr_assert_not_null(down);
-    cr_expect(strstr(down->advice, "resume 3 --forget and then slotctl -h"), "%s", down->advice);
+    cr_expect(strstr(down->advice, "resume 3 --forget, remove any replicas"), "%s", down->advice);
     for (int viewer = 0; viewer < 5; viewer++) {
         const struct model_view_line *line =
             model_find_line(model, viewer, fake_cluster_find(model, 7004));
@@ -325,4 +325,8 @@ Test(console_recovery_order, a_redis_target_that_has_died_is_not_started_again)
     fake_cluster_update(model);
     down = fake_cluster_finding(model, "node-down");
     cr_expect(strstr(down->advice, "failover 7004 --takeover"), "%s", down->advice);
+    fake_cluster_say(model, 7004, "role:slave\r\nmaster_link_down_since_seconds:-1\r\n");
+    fake_cluster_update(model);
+    down = fake_cluster_finding(model, "node-down");
+    cr_expect(strstr(down->advice, "resume 3 --forget"), "%s", down->advice);
 }
