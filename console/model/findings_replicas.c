@@ -291,30 +291,33 @@ static void findings_find_no_link(
     }
 }
 
-/* Redis deletes its keys before it loads a snapshot. If the load fails, it may still stand for
+/* A Redis or Valkey replica that can't load a snapshot has old keys or none. It may still stand for
  * election, because it was connected recently. */
-static void findings_find_empty_candidate(
+static void findings_find_outdated_candidate(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
+    enum { PART = 10 }; /* it lacks at least one key in this many */
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
         int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
         if (index == MODEL_NOBODY || !finding_has_figures(node) || model_node_is_slotd(node) ||
-            node->figures.link_up || node->figures.loading || node->figures.keys != 0 ||
+            node->figures.link_up || node->figures.loading || node->figures.keys < 0 ||
             !takeover_will_stand(model, node))
             continue;
         const struct model_node *primary = model->nodes[index];
-        if (!finding_has_figures(primary) || primary->slot_count == 0 || primary->figures.keys <= 0)
+        if (!finding_has_figures(primary) || primary->slot_count == 0 ||
+            primary->figures.keys <= 0 ||
+            primary->figures.keys - node->figures.keys <= primary->figures.keys / PART)
             continue;
-        struct format keys;
+        struct format own, keys;
         finding_advise(
             finding_add(findings, row, model, i,
-                "replica %s has none of the %s of its primary %s, but may be elected if that node "
-                "stops",
-                finding_node_name(model, i).text, format_keys(&keys, primary->figures.keys),
-                finding_node_name(model, index).text),
-            "run %s config set cluster-replica-no-failover yes --at %s now, and set it back to no "
-            "when the replica is in sync",
+                "replica %s has %s of %s, but may be elected if its primary %s stops",
+                finding_node_name(model, i).text, format_count(&own, node->figures.keys),
+                format_keys(&keys, primary->figures.keys), finding_node_name(model, index).text),
+            "unless it is about to catch up, run %s config set cluster-replica-no-failover yes "
+            "--at "
+            "%s now, and set it back to no when the replica is in sync",
             finding_command(model, node).text, node->id.text);
     }
 }
@@ -689,8 +692,8 @@ const struct finding_row findings_of_replicas[] = {
         "nothing, until this primary fails", FINDING_AT_NODE },
     { "replica-not-connected", FINDING_WARNING, LINK_MS, findings_find_no_link,
         "stale values, if they read from replicas", FINDING_AT_NODE },
-    { "replica-empty", FINDING_WARNING, LINK_MS, findings_find_empty_candidate,
-        "nothing, until a failover loses all keys of the shard", FINDING_AT_NODE },
+    { "replica-outdated", FINDING_WARNING, LINK_MS, findings_find_outdated_candidate,
+        "nothing, until a failover loses the other keys", FINDING_AT_NODE },
     { "replica-incomplete", FINDING_WARNING, INCOMPLETE_MS, findings_find_incomplete,
         "missing keys, if they read from replicas", FINDING_AT_NODE },
     { "replica-has-more-keys", FINDING_WARNING, INCOMPLETE_MS, findings_find_surplus,

@@ -254,7 +254,7 @@ Test(versions, create_mentions_a_replica_that_is_older_than_its_primary, CASE_TE
 }
 
 /* The replica can continue the stream of its newer primary, but can't load a snapshot. */
-Test(versions, a_replica_that_a_full_sync_empties_is_warned_of, CASE_TEST)
+Test(versions, a_replica_that_a_full_sync_empties_is_warned_of, LONG_TEST)
 {
     setenv("SERVER", "redis-server", 1);
     struct cluster *cluster = cluster_start(2, 0, "repl-diskless-sync-delay 0\n");
@@ -263,10 +263,13 @@ Test(versions, a_replica_that_a_full_sync_empties_is_warned_of, CASE_TEST)
     int port = node_port(cluster->nodes[1]);
     cluster_fill(cluster, "{06S}", 100);
     expect_done("-p %d --yes add %s --to %d", port, node_address(next), node_port(old));
-    expect_done("-p %d --yes failover %d --accept-loss", port, node_port(next));
-    wait_until(20000, node_in_sync(old, next));
-    slotctl("-p %d --dry-run rolling --at %d true", port, node_port(old));
-    cr_expect(slotctl_printed("only if the command upgrades it"), "%s", slotctl_output);
+    for (int is_replica = 0; is_replica < 2; is_replica++) {
+        if (is_replica)
+            expect_done("-p %d --yes failover %d --accept-loss", port, node_port(next));
+        wait_until(20000, is_replica ? node_in_sync(old, next) : node_in_sync(next, old));
+        slotctl("-p %d --dry-run rolling --at %d true", port, node_port(old));
+        cr_expect(slotctl_printed("only if the command upgrades it"), "%s", slotctl_output);
+    }
     node_expect(next, "OK", "CONFIG SET repl-backlog-size 16384 repl-diskless-sync-delay 0");
     node_pause(old);
     node_text(next, "CLIENT KILL TYPE replica");
@@ -274,7 +277,9 @@ Test(versions, a_replica_that_a_full_sync_empties_is_warned_of, CASE_TEST)
         node_expect(next, "OK", "SET {06S}large %s", scratch_printf("%060000d", i));
     node_resume(old);
     wait_until(20000, strcmp(node_text(old, "DBSIZE"), "0") == 0);
-    expect_found(port, "replica-empty", "warning", "has none of the 101 keys");
+    expect_found(port, "replica-outdated", "warning", "has 0 of 101 keys");
+    cr_expect_eq(slotctl("-p %d --yes --timeout 1 rolling --at %d true", port, node_port(old)), 1);
+    cr_expect(slotctl_printed("upgrade it by hand"), "%s", slotctl_output);
     expect_done(
         "-p %d --yes config set cluster-replica-no-failover yes --at %d", port, node_port(old));
     wait_until(20000, (slotctl("-p %d check", port), !slotctl_printed("may be elected")));
