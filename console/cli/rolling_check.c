@@ -174,8 +174,8 @@ static void rolling_warn_of_old_replicas(struct cli *cli, const struct cli_nodes
         if (primary != MODEL_NOBODY && cli_nodes_include(nodes, &node->id) &&
             !model_node_reads_now(node, model->nodes[primary]))
             cli_announce(cli,
-                "warning: %s (%s) may be unable to read the RDB format of %s, so a "
-                "restart can leave it without keys. Continue only if the command upgrades it",
+                "warning: %s (%s) may be unable to read the RDB format of %s, so a restart can "
+                "leave it without keys. Continue only if the command upgrades it",
                 finding_node_name(model, i).text, node->figures.version,
                 finding_node_name(model, primary).text);
     }

@@ -461,9 +461,9 @@ static void findings_find_lost_target(
     struct finding *finding = finding_add(findings, row, model, MODEL_NOBODY, "%s",
         open_slots_describe_lost_target(model, target).text);
     finding_advise(finding,
-        "copy the files of that node first, and then follow any other advice about it. "
-        "If it doesn't return, or rejoins as a replica and deletes its keys, restore them from "
-        "the copy with slotctl restore FILE --missing. Otherwise run slotctl check again. To end "
+        "copy the files of that node first, and then follow any other advice about it. If it "
+        "doesn't return, or rejoins as a replica and deletes its keys, restore them from the "
+        "copy with slotctl restore FILE --missing. Otherwise run slotctl check again. To end "
         "this warning and the protection of these keys, run slotctl resume %u --forget",
         target->operation);
 }

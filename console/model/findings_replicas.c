@@ -316,8 +316,7 @@ static void findings_find_outdated_candidate(
                 finding_node_name(model, i).text, format_count(&own, node->figures.keys),
                 format_keys(&keys, primary->figures.keys), finding_node_name(model, index).text),
             "unless it is about to catch up, run %s config set cluster-replica-no-failover yes "
-            "--at "
-            "%s now, and set it back to no when the replica is in sync",
+            "--at %s now, and set it back to no when the replica is in sync",
             finding_command(model, node).text, node->id.text);
     }
 }

@@ -158,9 +158,8 @@ bool majority_advise_on_migration(const struct model *model, int primary, struct
         if (migrant != MODEL_NOBODY)
             error_set(first,
                 "don't start %s yet: first run CONFIG SET cluster-allow-replica-migration no on "
-                "all "
-                "replicas, add that directive to the nodes that are down, and undo both when all "
-                "slots are served. %s could otherwise replace %s without any of its keys",
+                "all replicas, add that directive to the nodes that are down, and undo both when "
+                "all slots are served. %s could otherwise replace %s without any of its keys",
                 finding_node_name(model, primary).text, finding_node_name(model, migrant).text,
                 finding_node_name(model, i).text);
         return migrant != MODEL_NOBODY;
