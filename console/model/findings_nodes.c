@@ -105,7 +105,7 @@ static void findings_advise_saving_first(
 }
 
 /* For a Redis or Valkey node that is known to have been receiving slots. `hang` goes first. */
-static void findings_advise_on_lost_target(
+static void findings_advise_on_dead_target(
     struct finding *finding, const struct model *model, int index, const char *hang)
 {
     struct client_command slotctl = finding_command(model, finding_entry(model));
@@ -140,7 +140,7 @@ static void findings_advise_return(struct finding *finding, const struct model *
         entry != NULL && !node->replica &&
         (recovery_may_run(model, node, "valkey") || recovery_may_run(model, node, "redis"));
     if (may_claim && node_id_equal(&model->lost_target.node, &node->id))
-        findings_advise_on_lost_target(finding, model, index, hang.text);
+        findings_advise_on_dead_target(finding, model, index, hang.text);
     else if (may_claim)
         finding_advise(finding,
             "%sif slots were being moved to it when it failed, don't start it with its nodes.conf: "
