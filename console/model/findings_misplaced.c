@@ -10,6 +10,7 @@
 #include "console/model/recovery.h"
 #include "console/model/successor.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -346,8 +347,8 @@ static void findings_add_wrong_shard(
         /* The ID of the other primary changes when it restarts or is replaced. A similar number of
          * keys is a hint, too, unless an unfinished move may have brought them. */
         bool is_source = strcmp(other->figures.replid, node->figures.replid2) == 0;
-        if (!is_source && (model->open > 0 || 2 * misplaced <= other->figures.keys ||
-                              2 * other->figures.keys <= misplaced))
+        if (!is_source &&
+            (model->open > 0 || llabs(misplaced - other->figures.keys) > misplaced / 10))
             continue;
         char advice[sizeof finding->advice];
         size_t len = strlen(finding->text);

@@ -139,7 +139,8 @@ static void findings_advise_return(struct finding *finding, const struct model *
     bool may_claim =
         entry != NULL && !node->replica &&
         (recovery_may_run(model, node, "valkey") || recovery_may_run(model, node, "redis"));
-    if (may_claim && node_id_equal(&model->lost_target.node, &node->id))
+    if (may_claim && node_id_is_set(&node->id) &&
+        node_id_equal(&model->lost_target.node, &node->id))
         findings_advise_on_dead_target(finding, model, index, hang.text);
     else if (may_claim)
         finding_advise(finding,
