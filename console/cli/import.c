@@ -402,8 +402,8 @@ static int import_report_problems(
         code = cli_keys_fail_refused(cli, total);
     if (total->refused.count > 0 && import->follow)
         code = cli_add_problem(cli,
-            "a refused key is missing here or has an older value, unless it has changed again and "
-            "was accepted then: compare these keys with the source before you switch over");
+            "a refused key is missing here or has an older value, unless a later version of it was "
+            "accepted. Compare these keys with the source before you switch over");
     if (import->doubt != NULL)
         code = cli_add_problem(cli,
             "%s\nto overwrite all keys again, including those that clients have changed since, "

@@ -308,7 +308,7 @@ static void rolling_name_rest(const struct rolling *rolling)
     if (primary != MODEL_NOBODY && !model->nodes[index]->figures.link_up &&
         !model_node_reads_all(model->nodes[index], model->nodes[primary]))
         buffer_printf(&error,
-            "rolling continues only when all replicas are in sync. If %s can't read the data of "
+            "rolling can't continue until all replicas are in sync. If %s can't read the data of "
             "its primary, first upgrade it by hand, or use slotctl replace\n",
             node->name);
     if (model->log.loss_count > 0)

@@ -104,7 +104,8 @@ static void findings_advise_saving_first(
         save.text, findings_restore_advice, then);
 }
 
-/* For a Redis or Valkey node that is known to have been receiving slots. `hang` goes first. */
+/* For a Redis or Valkey node that is known to have been receiving slots. The advice begins with
+ * `hang`, the result of recovery_warn_of_hang. */
 static void findings_advise_on_dead_target(
     struct finding *finding, const struct model *model, int index, const char *hang)
 {

@@ -32,6 +32,12 @@ static inline bool lost_keys_must_wait(enum lost_keys_result result)
 {
     return result == LOST_KEYS_UNDECIDED || result == LOST_KEYS_MISSING;
 }
+/* When the node's figures arrived, in milliseconds since 1970. */
+static inline int64_t lost_keys_polled_wall(
+    const struct model *model, const struct model_node *node)
+{
+    return model->merged_wall - (model->merged_at - node->figures_at);
+}
 /* The lowest slot of the node; 0 if it has none. */
 unsigned lost_keys_first_slot(const struct model_node *node);
 /* The CRC-16 of the slot bitmap. */

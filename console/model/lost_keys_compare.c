@@ -655,18 +655,17 @@ static bool lost_keys_find_takeover(const struct model *model, int index,
         figures->takeover_age_ms < 0 || node->shard < 0 ||
         model->shards[node->shard].slot_count == 0)
         return false;
-    int64_t at =
-        model->merged_wall - (model->merged_at - node->figures_at) - figures->takeover_age_ms;
-    bool is_news = figures->takeover_age_ms < DAY_MS ||
-                   (node->last_seen.wall != 0 && node->last_seen.wall < at);
-    if (!is_news || at <= model->log.dismissed ||
+    int64_t at = lost_keys_polled_wall(model, node) - figures->takeover_age_ms;
+    bool is_recent = figures->takeover_age_ms < DAY_MS ||
+                     (node->last_seen.wall != 0 && node->last_seen.wall < at);
+    if (!is_recent || at <= model->log.dismissed ||
         lost_keys_is_reported(model, node, at, known, known_count))
         return false;
     struct format changes;
     *loss = lost_keys_event(&node->id, model->merged_wall, true);
     text_print(loss->text, sizeof loss->text,
-        "shard %s has lost the writes that its primary had accepted after it restarted without its "
-        "data (at least %s change%s): %s took over with the data from before that restart",
+        "shard %s has lost the writes made since its primary restarted without its data (at least "
+        "%s change%s): %s took over with the data from before the restart",
         model->shards[node->shard].letter, format_count(&changes, figures->discarded_changes),
         figures->discarded_changes == 1 ? "" : "s", finding_node_name(model, index).text);
     return true;
@@ -694,8 +693,8 @@ static bool lost_keys_find_unnoticed_takeover(const struct model *model, int ind
     struct format keys;
     *loss = lost_keys_event(&node->id, model->merged_wall, true);
     text_print(loss->text, sizeof loss->text,
-        "shard %s has lost the writes that its primary had accepted after it restarted empty (at "
-        "least %s): %s took over with the data from before that restart",
+        "shard %s has lost the writes that its primary accepted after it restarted empty (at least "
+        "%s): %s took over with the data from before the restart",
         model->shards[node->shard].letter, format_keys(&keys, seen->keys),
         finding_node_name(model, index).text);
     return true;

@@ -111,12 +111,6 @@ static bool last_seen_is_current(const struct model *model, int index)
            model->merged_wall - seen->wall < REFRESH_MS;
 }
 
-/* When the node's figures arrived, in milliseconds since 1970. */
-static int64_t last_seen_polled_wall(const struct model *model, const struct model_node *node)
-{
-    return model->merged_wall - (model->merged_at - node->figures_at);
-}
-
 /* Saves what the node has now. Returns whether that was worth it. A replica is saved with its
  * primary, or keys that it has skipped would later look like replication lag. */
 static bool last_seen_keep_node(json_t *entry, const struct model *model, int index)
@@ -124,7 +118,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     const struct model_node *node = model->nodes[index];
     const struct model_figures *figures = &node->figures;
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    if (node->last_seen.wall > last_seen_polled_wall(model, node) &&
+    if (node->last_seen.wall > lost_keys_polled_wall(model, node) &&
         node->last_seen.keys != figures->keys)
         return false; /* another console has a newer count */
     if (last_seen_is_current(model, index) &&
@@ -170,7 +164,7 @@ static bool last_seen_keep_lost_node(
         strcmp(seen->replid, figures->replid) != 0 ||
         (seen->offset >= figures->offset && !has_other_slots))
         return false;
-    int64_t at = last_seen_polled_wall(model, node);
+    int64_t at = lost_keys_polled_wall(model, node);
     json_t *saved = json_object_get(json_object_get(all, node->id.text), "seen");
     if (has_other_slots) /* it has failed during a move */
         json_object_update_new(
@@ -522,7 +516,7 @@ static json_t *last_seen_entry(json_t *all, const struct model_node *node)
 static bool last_seen_is_ahead(const struct model *model, const struct model_node *node)
 {
     const struct model_last_seen *seen = &node->last_seen;
-    return finding_has_figures(node) && seen->wall > last_seen_polled_wall(model, node) &&
+    return finding_has_figures(node) && seen->wall > lost_keys_polled_wall(model, node) &&
            (strcmp(seen->run_id, node->run_id) != 0 ||
                strcmp(seen->replid, node->figures.replid) != 0);
 }

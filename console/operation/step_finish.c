@@ -37,8 +37,8 @@ static const char *step_finish_find_fault(
                                             : step_finish_find_restart(operation, step->node);
 }
 
-/* Moved slots that no node claims, as after another tool has closed them at the same time. A repair
- * may have found them that way. */
+/* Moved slots that no node claims, as after another tool has closed them at the same time. Repairs
+ * are exempt, because their slots may have had no owner to begin with. */
 static struct slot_set step_finish_find_unowned(const struct operation *operation)
 {
     const struct plan *plan = &operation->plan;

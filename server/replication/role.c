@@ -134,13 +134,15 @@ static bool role_apply_wanted(bool may_wait)
     }
     slot_queue_leave(&role_waiter);
     bool was_replica = target.host[0], will = wanted.host[0];
-    int64_t discarded_changes = was_replica && !will ? primary_link_status().new_changes : 0;
+    bool is_promoted = was_replica && !will;
+    bool joins_other_shard = will && wanted.data == PRIMARY_DATA_OTHER;
+    int64_t discarded_changes = is_promoted ? primary_link_status().new_changes : 0;
     pthread_mutex_lock(&mutex);
-    if (will ? wanted.data == PRIMARY_DATA_OTHER : was_replica)
+    if (is_promoted || joins_other_shard)
         takeover = (struct role_takeover){ discarded_changes, clock_boot_ms() };
     struct node_id old_primary = target.node;
     role_set_target(&wanted);
-    if (was_replica && !will) {
+    if (is_promoted) {
         promotions++;
         journal_history_shift(journal);
     }
@@ -151,7 +153,7 @@ static bool role_apply_wanted(bool may_wait)
     condition_set(CONDITION_REPLICA, will);
     condition_set(CONDITION_STALE, will);
     data_set_set_serving(!will);
-    if (will && wanted.data == PRIMARY_DATA_OTHER) {
+    if (joins_other_shard) {
         if (was_replica && !loading)
             data_set_change_shard(&old_primary);
         else /* a former primary is empty, and a load may have ended after the change of shard */
@@ -159,7 +161,7 @@ static bool role_apply_wanted(bool may_wait)
     }
     struct primary_target now = target;
     pthread_mutex_unlock(&mutex);
-    if (was_replica && !will)
+    if (is_promoted)
         rdb_save_note_promotion();
     turn_resume_all();
     postponed = false;
@@ -167,10 +169,10 @@ static bool role_apply_wanted(bool may_wait)
     role_after_change(&now, was_replica);
     if (discarded_changes > 0)
         log_write(LOG_WARNING,
-            "The former primary had accepted writes after it restarted without its data, and this "
-            "node doesn't have them (changes: at least %lld). If the former primary runs slotd, it "
-            "saves a copy of its keys before it synchronizes",
-            (long long)discarded_changes);
+            "This takeover discards at least %lld change%s that clients made on the former primary "
+            "after it restarted without its data. If that node runs slotd, it will save a copy of "
+            "its keys before it synchronizes",
+            (long long)discarded_changes, discarded_changes == 1 ? "" : "s");
     return true;
 }
 
