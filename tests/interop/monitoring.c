@@ -8,7 +8,7 @@
 
 TestSuite(monitoring, .init = nodes_begin, .fini = nodes_end, .timeout = 60);
 
-/* Patterns for the names that slotd doesn't have. */
+/* Patterns for the fields that slotd doesn't have. */
 static const char *const missing_names[] = {
     /* They depend on the commands that have been run. */
     "cmdstat_*", "latency_percentiles_*", "errorstat_*",
@@ -17,9 +17,7 @@ static const char *const missing_names[] = {
     /* They belong to mechanisms that slotd doesn't have. */
     "module", "clients_hz", "io_threaded_accept_processed", "io_threaded_freed_objects",
     "io_threaded_poll_processed", "slot_migration_fork_in_progress",
-    "cluster_slot_migration_*active_trim_*", "aof-load-corrupt-tail-max-size",
-    "cluster-slot-migration-handoff-max-lag-bytes", "cluster-slot-migration-write-pause-timeout",
-    "key-memory-histograms", "lookahead", "vset-*",
+    "cluster_slot_migration_*active_trim_*",
     /* slotd doesn't measure these. */
     "io_threaded_total_prefetch_*", "mem_overhead_db_hashtable_rehashing", "mem_cluster_slot_*",
     "total_net_cluster_slot_*", "expired_keys_with_volatile_items_stale_perc"
@@ -54,7 +52,7 @@ static void expect_directives(struct node *node, struct node *peer)
     for (size_t i = 0; i < all->elements; i += 2) {
         const char *name = all->element[i]->str;
         const redisReply *one = client_command_kept(node_client(node), "CONFIG GET %s", name);
-        cr_expect(one->elements == 2 || may_be_missing(name), "the directive %s is missing", name);
+        cr_expect(one->elements == 2, "the directive %s is missing", name);
     }
 }
 
