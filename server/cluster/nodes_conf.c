@@ -183,6 +183,12 @@ static const char nodes_conf_advice[] =
 static bool nodes_conf_parse(const struct nodes_conf *conf, struct bytes text,
     struct topology *topology, struct error *error)
 {
+    /* Some editors leave out the last newline, and a power failure can leave NUL bytes at the end.
+     * The last number may then be incomplete or old, so this node doesn't vote before the next
+     * epoch. */
+    bool is_vote_known = text.data[text.len - 1] == '\n';
+    while (text.len > 1 && text.data[text.len - 1] == '\0')
+        text.len--;
     if (!topology_parse(text, topology, error))
         return error_prefix(error, "the cluster configuration file %s is damaged; %s", conf->path,
             nodes_conf_advice);
@@ -190,9 +196,7 @@ static bool nodes_conf_parse(const struct nodes_conf *conf, struct bytes text,
     while (myself < topology->count && (topology->nodes[myself].flags & NODE_MYSELF) == 0)
         myself++;
     bool complete = myself < topology->count && nodes_conf_has_vars(text);
-    /* Some editors leave out the last newline. If the file was cut off, digits of the last number
-     * are missing; so this node doesn't vote before the next epoch. */
-    if (complete && text.data[text.len - 1] != '\n')
+    if (complete && !is_vote_known)
         topology->last_vote_epoch = topology->current_epoch;
     if (complete)
         return true;

@@ -127,6 +127,27 @@ Test(nodes_conf, a_second_process_cannot_open_it)
     nodes_conf_close(open_conf(path));
 }
 
+Test(nodes_conf, trailing_nul_bytes_are_ignored_only_after_the_last_line)
+{
+    static const char *const texts[] = { LINE_A "vars currentEpoch 17 lastVoteEpoch 1\n", LINE_A,
+        "" };
+    const char *path = path_in_folder("padded.conf");
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        write_text(path, texts[i]);
+        cr_assert_eq(truncate(path, 4096), 0);
+        struct nodes_conf *conf = open_conf(path);
+        struct topology topology;
+        struct error error = { "" };
+        bool found;
+        cr_assert_eq(nodes_conf_load(conf, &topology, &found, &error), i == 0, "%s", error.text);
+        if (i == 0) {
+            cr_expect_eq(topology.last_vote_epoch, 17);
+            topology_free(&topology);
+        }
+        nodes_conf_close(conf);
+    }
+}
+
 /* As some editors leave it. The last number may have been cut off, so it doesn't count. */
 Test(nodes_conf, the_last_newline_may_be_missing)
 {
