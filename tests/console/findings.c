@@ -378,6 +378,34 @@ Test(console_findings, a_script_that_has_written_allows_only_a_forced_failover, 
     client_close(client);
 }
 
+Test(console_findings, a_forced_failover_without_votes_names_the_takeover, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, NULL);
+    int port = cluster_first_port(cluster);
+    struct node *primary = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, primary);
+    struct node *replica = cluster_add_node(cluster, NULL);
+    cluster_meet_node(cluster, replica);
+    node_expect(replica, "OK", "CONFIG SET cluster-allow-replica-migration no");
+    node_expect(replica, "OK", "CLUSTER REPLICATE %s", node_text(primary, "CLUSTER MYID"));
+    cluster_wait_ok(cluster, 20000);
+    node_expect(primary, "OK", "CLUSTER SETSLOT 0 IMPORTING %s",
+        node_text(cluster->nodes[0], "CLUSTER MYID"));
+    node_expect(primary, "OK", "ASKING");
+    node_expect(primary, "OK", "SET {06S} moved");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary); /* it has no slots, so there is no election */
+    wait_until(20000, cluster_sees(replica, primary, "fail"));
+    cr_expect_eq(slotctl("-p %d failover %d --force --yes", port, node_port(replica)), 1, "%s",
+        slotctl_output);
+    cr_expect(slotctl_printed("may be unable to win an election"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("use slotctl failover --takeover"), "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d failover %d --takeover --yes", port, node_port(replica)), 0, "%s",
+        slotctl_output);
+    cr_expect(node_has_role(replica, "master"));
+    node_expect(replica, "1", "DBSIZE");
+}
+
 /* The backup that is advised for the disconnected replica lacks the newest keys. */
 Test(console_findings, a_primary_with_an_unkillable_script_is_replaced_before_it_is_stopped,
     CASE_TEST)

@@ -75,8 +75,7 @@ Test(check_files, nothing_is_cut_off_if_the_copy_cannot_be_written, CASE_TEST)
     file_write_text(increment, SET("a") "damage" SET("b"));
     long size = file_size(increment);
     shell_run(60000, &output,
-        "cd %s && (trap '' XFSZ; ulimit -f 0; exec -a slotd-check-aof %s --fix " MANIFEST
-        " < <(echo y)) | cat",
+        "cd %s && (ulimit -f 0; exec -a slotd-check-aof %s --fix " MANIFEST " < <(echo y)) | cat",
         node_folder(node), server_path());
     cr_expect_not_null(strstr(output, "cannot save the bytes before removing them"), "%s", output);
     cr_expect_eq(file_size(increment), size);
