@@ -156,7 +156,7 @@ static bool findings_strands_keys(
            findings_count_open_keys(model, target, set) > 0;
 }
 
-static void findings_advise_on_lost_target(
+static void findings_advise_recovery_first(
     struct finding *finding, const struct model *model, int target)
 {
     char command[sizeof finding->advice];
@@ -251,7 +251,7 @@ static struct finding *findings_add_open(struct findings *findings, const struct
         findings_advise_on_leftovers(finding, model, slot->importing_at,
             findings_count_open_keys(model, slot->importing_at, set));
     else if (open_slots_lost_target(model, first) != MODEL_NOBODY)
-        findings_advise_on_lost_target(finding, model, open_slots_lost_target(model, first));
+        findings_advise_recovery_first(finding, model, open_slots_lost_target(model, first));
     else if (open_slots_moves_onto_leftovers(model, first))
         findings_advise_on_mixed_copy(finding, model, open_slots_target(model, first));
     else

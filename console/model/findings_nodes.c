@@ -106,7 +106,7 @@ static void findings_advise_saving_first(
 
 /* For a Redis or Valkey node that is known to have been receiving slots. The advice begins with
  * `hang`, the result of recovery_warn_of_hang. */
-static void findings_advise_on_dead_target(
+static void findings_advise_against_start(
     struct finding *finding, const struct model *model, int index, const char *hang)
 {
     struct client_command slotctl = finding_command(model, finding_entry(model));
@@ -142,7 +142,7 @@ static void findings_advise_return(struct finding *finding, const struct model *
         (recovery_may_run(model, node, "valkey") || recovery_may_run(model, node, "redis"));
     if (may_claim && node_id_is_set(&node->id) &&
         node_id_equal(&model->lost_target.node, &node->id))
-        findings_advise_on_dead_target(finding, model, index, hang.text);
+        findings_advise_against_start(finding, model, index, hang.text);
     else if (may_claim)
         finding_advise(finding,
             "%sif slots were being moved to it when it failed, don't start it with its nodes.conf: "

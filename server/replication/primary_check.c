@@ -176,9 +176,11 @@ bool primary_check_hold_back_without_info(struct primary_link *link, struct erro
     return primary_check_hold_back(link, serves ? LOST_DATA_SERVES : LOST_DATA_SOME, is_new, error);
 }
 
-/* is_stranger: the node has another ID, so its data need not belong to this shard. */
+enum identity { IDENTITY_PRIMARY, IDENTITY_STRANGER, IDENTITY_UNKNOWN };
+
+/* A stranger has another ID than the primary, so its data need not belong to this shard. */
 static bool primary_check_data(struct primary_link *link, const struct lost_data_question *question,
-    bool is_stranger, struct error *error)
+    enum identity identity, struct error *error)
 {
     link->reload_sequence = persistence_reload_sequence();
     if (link->reload_sequence % 2 != 0)
@@ -189,7 +191,8 @@ static bool primary_check_data(struct primary_link *link, const struct lost_data
     if (!lost_data_check(&link->socket, question, &link->processes, &lost, error))
         return false;
     primary_link_set_info(link->target.generation, !link->processes.asked[0],
-        is_stranger || link->processes.is_replica ? 0 : link->processes.new_changes);
+        identity == IDENTITY_STRANGER || link->processes.is_replica ? 0
+                                                                    : link->processes.new_changes);
     link->must_save = lost != LOST_DATA_NONE;
     /* Only the node that has replaced it can show whether this replica should take over. */
     if (link->must_save && link->processes.is_replica && config_is(CONFIG_CLUSTER_ENABLED))
@@ -204,8 +207,6 @@ static bool primary_check_data(struct primary_link *link, const struct lost_data
     return !primary_check_hold_back(
         link, lost, strcmp(before, link->processes.lacking) != 0, error);
 }
-
-enum identity { IDENTITY_PRIMARY, IDENTITY_STRANGER, IDENTITY_UNKNOWN };
 
 /* In a cluster, another node may have taken the primary's address. A refusal of CLUSTER MYID counts
  * as the right ID. Any other result sets the error. */
@@ -277,12 +278,12 @@ bool primary_check_may_sync(
 {
     enum identity identity = primary_check_identity(link, error);
     if (identity != IDENTITY_STRANGER)
-        return identity == IDENTITY_PRIMARY && primary_check_data(link, question, false, error);
+        return identity == IDENTITY_PRIMARY && primary_check_data(link, question, identity, error);
     if (primary_check_is_on_bus(link))
         primary_link_set_lost_data(link->target.generation, false);
     else if (link->has_followed &&
              (link->doubted_ms != 0 || clock_unix_ms() - question->current_ms < WATCH_GAP_MS))
-        primary_check_data(link, question, true, error);
+        primary_check_data(link, question, identity, error);
     return false;
 }
 
