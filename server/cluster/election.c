@@ -76,7 +76,7 @@ enum {
     DELAY_OF_RANK = 1000,
     FAST_DELAY = 50,
     FAST_RANDOM = 50,
-    SILENT_DELAY = 1500,                           /* for a sibling whose offset is unknown */
+    SILENT_DELAY = 1500,                           /* for a silent sibling, or for the voters */
     TARGET_DELAY = 300,                            /* for the target of a slot migration */
     TARGET_DELAY_MANUAL = VOTE_EXCLUSIVE_MS - 200, /* later, a sibling could get the votes, too */
     REQUEST_AGAIN = 500,
@@ -366,6 +366,21 @@ static bool election_awaits_sibling(
             return true;
     }
     return false;
+}
+
+/* Redis and Valkey vote for a shard only once in two node timeouts. If several primaries have
+ * restarted together, an early request would use up the votes of the first ones to return, in an
+ * epoch that another shard's election may supersede. */
+static bool election_awaits_voters(
+    const struct cluster *cluster, const struct cluster_replication *replication)
+{
+    if (!replication->primary_lost_data || election_is_manual(cluster) ||
+        cluster->now - cluster->election.scheduled >= SILENT_DELAY)
+        return false;
+    unsigned reachable = 0;
+    for (size_t i = 0; i < cluster->nodes.count; i++)
+        reachable += node_votes(cluster->nodes.items[i]) && link_is_up(cluster->nodes.items[i]);
+    return reachable < health_get_majority(cluster);
 }
 
 /* The siblings that are reachable and go before this node. */
@@ -801,6 +816,7 @@ void election_check(struct cluster *cluster)
     else if (election_awaits_sibling(cluster, &replication))
         election_log_reason(cluster, "Waiting for the offset of another replica.");
     else if (!election_awaits_stream(cluster, &replication) &&
+             !election_awaits_voters(cluster, &replication) &&
              (cluster->now >= election->start_time ||
                  election_may_start_early(cluster, &replication)))
         election_begin(cluster);

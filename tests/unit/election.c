@@ -191,6 +191,25 @@ Test(election, a_better_sibling_is_awaited_briefly_if_the_emptied_primary_is_not
     cr_expect_lt(time_urgent_election(true), 3000);
 }
 
+Test(election, no_votes_are_requested_while_most_voters_may_be_restarting)
+{
+    for (int down_ms = 700; down_ms <= 7000; down_ms *= 10) {
+        struct cluster_replication own = { .offset = OWN_OFFSET, .age = 1 };
+        struct cluster *cluster =
+            create_with_emptied_primary(SIBLING " master - 0 0 4 connected", &own);
+        struct cluster_node *primary = find_node(cluster, SUCCESSOR);
+        int ms = 0;
+        for (; ms < 5000 && !cluster->election.requested; ms += 50) {
+            cluster_tick(cluster, NOW + ms);
+            complete_connections(cluster, NOW + ms);
+            primary->link->connected = ms >= down_ms;
+        }
+        int expected = down_ms < 1500 ? down_ms : 1500;
+        cr_expect(ms >= expected && ms < expected + 300, "%d ms", ms);
+        cluster_free(cluster);
+    }
+}
+
 Test(election, a_restarted_primary_names_siblings_that_are_still_down)
 {
     for (int awaits = 0; awaits < 2; awaits++) {
