@@ -312,6 +312,14 @@ static void findings_write_past(const char *text, char *past, size_t size)
     buffer_free(&out);
 }
 
+/* Most warnings about a replica compare it with its primary. */
+static bool findings_is_beyond_check(const struct model *model, const struct model_node *node)
+{
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    return model_node_is_lost(node) ||
+           (primary != MODEL_NOBODY && model_node_is_lost(model->nodes[primary]));
+}
+
 static void findings_log_over(struct model *model, const struct findings *before,
     const struct findings *after, int64_t now, int64_t wall)
 {
@@ -323,8 +331,8 @@ static void findings_log_over(struct model *model, const struct findings *before
         int node =
             node_id_is_set(&finding->node) ? model_find_id(model, &finding->node) : MODEL_NOBODY;
         if (finding->severity != FINDING_PROBLEM && !finding->explains && node != MODEL_NOBODY &&
-            model_node_is_lost(model->nodes[node]))
-            continue; /* the warning isn't resolved: its node can no longer be checked */
+            findings_is_beyond_check(model, model->nodes[node]))
+            continue; /* the warning isn't known to be resolved */
         char over[40], past[sizeof finding->logged_text];
         snprintf(over, sizeof over,
             "resolved after %.20s: ", format_duration(&age, now - finding->since));
