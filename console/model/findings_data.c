@@ -424,18 +424,26 @@ static void findings_add_stale_aof(
         finding->severity = FINDING_NOTE;
 }
 
-/* The options of an advised `config set`, which fails unless all nodes that it changes answer. */
-static struct finding_text findings_config_options(
+/* An advised `config set` changes all nodes if they all answer, and either all or none of them have
+ * a configuration file. Otherwise, it changes only one. */
+struct findings_config_scope {
+    struct finding_text options;
+    const char *nodes; /* those that it changes, as the object of a sentence */
+};
+
+static struct findings_config_scope findings_config_scope_of(
     const struct model *model, const struct model_node *node)
 {
-    struct finding_text options;
-    bool all_answer = true;
+    bool is_all = true;
     for (size_t i = 0; i < model->node_count; i++)
-        all_answer &= model->nodes[i]->contact == MODEL_ANSWERED;
-    text_print(options.text, sizeof options.text, "%s%s%s",
-        node->figures.lacks_config_file ? "" : " --rewrite", all_answer ? "" : " --at ",
-        all_answer ? "" : node->id.text);
-    return options;
+        is_all &= model->nodes[i]->contact == MODEL_ANSWERED &&
+                  model->nodes[i]->figures.lacks_config_file == node->figures.lacks_config_file;
+    struct findings_config_scope scope = { .nodes =
+                                               is_all ? "each primary and replica" : "this node" };
+    text_print(scope.options.text, sizeof scope.options.text, "%s%s%s",
+        node->figures.lacks_config_file ? "" : " --rewrite", is_all ? "" : " --at ",
+        is_all ? "" : node->id.text);
+    return scope;
 }
 
 /* For a cluster in which some nodes would share their append-only file. */
@@ -444,15 +452,16 @@ static void findings_advise_snapshots(
 {
     static const char rules[] = "3600 1 300 100 60 10000";
     bool has_file = !node->figures.lacks_config_file;
+    struct findings_config_scope scope = findings_config_scope_of(model, node);
     if (config_loss_would_share_files(model, "save", rules))
         finding_advise(finding, "some nodes would overwrite each other's files, so first follow "
                                 "the advice for files-shared");
     else
         finding_advise(finding,
             "don't enable appendonly, because some nodes have the same dir and appendfilename. "
-            "Enable snapshots instead%s: %s config set save '%s'%s",
-            has_file ? "" : ", also in the command that starts it",
-            finding_command(model, node).text, rules, findings_config_options(model, node).text);
+            "Enable snapshots instead%s%s: %s config set save '%s'%s",
+            has_file ? "" : ", also in the command that starts ", has_file ? "" : scope.nodes,
+            finding_command(model, node).text, rules, scope.options.text);
 }
 
 static void findings_find_unsaved(
@@ -497,6 +506,7 @@ static void findings_find_unsaved(
             : is_incomplete ? "RDB snapshots are disabled, and the append-only file is incomplete"
                             : "both RDB snapshots and the append-only file are disabled");
         finding->once = true; /* never "resolved": it also ends if the keys are lost */
+        struct findings_config_scope scope = findings_config_scope_of(model, node);
         if (is_incomplete || is_uncertain)
             finding_advise(finding, "don't restart it until the first rewrite has succeeded");
         else if (shares_aof)
@@ -504,17 +514,17 @@ static void findings_find_unsaved(
         else if (node->figures.lacks_config_file)
             finding_advise(finding,
                 "it has no configuration file, so add --appendonly yes to the command that starts "
-                "it, but don't restart it yet. Then enable the directive in the running node%s%s%s "
+                "%s, but don't restart any node yet. Then enable the directive at run time%s%s%s "
                 "config set appendonly yes%s",
-                caution[0] != '\0' ? "; " : ": ", caution, finding_command(model, node).text,
-                findings_config_options(model, node).text);
+                scope.nodes, caution[0] != '\0' ? "; " : ": ", caution,
+                finding_command(model, node).text, scope.options.text);
         else
             finding_advise(finding,
-                "make sure that neither its command line nor an included file sets appendonly no, "
-                "which would override the change after a restart. Then enable the directive%s%s%s "
+                "check the command line and the included files of %s: appendonly no in one of them "
+                "would override the change after a restart. Then enable the directive%s%s%s "
                 "config set appendonly yes%s",
-                caution[0] != '\0' ? "; " : ": ", caution, finding_command(model, node).text,
-                findings_config_options(model, node).text);
+                scope.nodes, caution[0] != '\0' ? "; " : ": ", caution,
+                finding_command(model, node).text, scope.options.text);
         if (setting_evicts_any_key(&node->settings)) /* the application can do without them */
             finding->severity = FINDING_NOTE;
     }

@@ -768,6 +768,25 @@ Test(console_lost_keys, the_file_of_another_shard_does_not_count_as_loaded)
     cr_expect_eq(compare(&loss), LOST_KEYS_LOST);
 }
 
+/* A replica that is forgotten would lose its append-only file in the restart after a failover. */
+Test(console_lost_keys, the_advice_to_save_covers_every_node_that_its_command_changes)
+{
+    for (int port = 7001; port <= 7005; port++) {
+        fake_cluster_set_saving(model, port, "", "no");
+        fake_cluster_say(
+            model, port, "config_file:\r\nredis_version:7.0.15\r\ndb0:keys=5,expires=0\r\n");
+    }
+    fake_cluster_update(model);
+    const char *advice = fake_cluster_finding(model, "nothing-saved")->advice;
+    cr_expect(
+        strstr(advice, "starts each primary and replica") && !strstr(advice, "--at"), "%s", advice);
+    fake_cluster_say(
+        model, 7005, "config_file:/a\r\nredis_version:7.0.15\r\ndb0:keys=5,expires=0\r\n");
+    fake_cluster_update(model);
+    advice = fake_cluster_finding(model, "nothing-saved")->advice;
+    cr_expect(strstr(advice, "starts this node") && strstr(advice, "--at"), "%s", advice);
+}
+
 Test(console_lost_keys, keys_that_nobody_saves_are_a_warning)
 {
     fake_cluster_silence(model, 7004);
