@@ -302,6 +302,23 @@ static bool recovery_has_larger_sibling(
            its->keys - its->expires > replica->figures.keys;
 }
 
+/* Whether the replica lacks some of the data up to its own replication offset. */
+static bool recovery_is_incomplete(
+    const struct model *model, const struct model_node *primary, const struct model_node *replica)
+{
+    const struct model_figures *figures = &replica->figures;
+    struct model_last_seen own = recovery_last_known(replica);
+    bool has_fewer = primary->figures_at != 0
+                         ? model_missing_between(&primary->figures, figures) > 0
+                         : recovery_was_incomplete(&primary->last_seen, &replica->last_seen) &&
+                               recovery_was_incomplete(&primary->last_seen, &own);
+    bool has_evicted =
+        figures->evicted > 0 && !model_are_full_caches(&primary->figures, figures) &&
+        strcmp(replica->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "no") == 0;
+    return has_fewer || has_evicted || replica_json_of(model, replica) == REPLICA_JSON_LACKS ||
+           capacity_lacks_database(replica, primary) || model_count_misplaced(primary, replica) > 0;
+}
+
 /* A replica deletes its keys before it loads those of its primary, and the load may fail. So an
  * empty replica counts as a copy only if it was connected to the end, which means that the shard is
  * empty. A shard without slots has nothing but its keys for a replica to take over. */
@@ -318,19 +335,9 @@ static enum recovery_copy recovery_copy_of(
         (figures->keys <= 0 &&
             (!to_the_end || primary->figures.keys > 0 || primary->slot_count == 0)))
         return RECOVERY_NO_COPY;
-    struct model_last_seen own = recovery_last_known(replica);
-    bool lacks = primary->figures_at != 0
-                     ? model_missing_between(&primary->figures, figures) > 0
-                     : recovery_was_incomplete(&primary->last_seen, &replica->last_seen) &&
-                           recovery_was_incomplete(&primary->last_seen, &own);
-    lacks |= recovery_is_behind(model, primary, replica) ||
-             recovery_has_larger_sibling(model, primary, replica);
-    lacks |= figures->evicted > 0 && !model_are_full_caches(&primary->figures, figures) &&
-             strcmp(replica->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "no") == 0;
-    lacks |= replica_json_of(model, replica) == REPLICA_JSON_LACKS;
-    lacks |=
-        capacity_lacks_database(replica, primary) || model_count_misplaced(primary, replica) > 0;
-    if (to_the_end && !lacks)
+    if (to_the_end && !recovery_is_incomplete(model, primary, replica) &&
+        !recovery_is_behind(model, primary, replica) &&
+        !recovery_has_larger_sibling(model, primary, replica))
         return RECOVERY_FULL_COPY;
     return figures->keys > 0 ? RECOVERY_OLD_COPY : RECOVERY_NO_COPY;
 }
@@ -661,28 +668,35 @@ static bool recovery_may_have_newer_file(const struct recovery *recovery,
                    (own->aof > MODEL_AOF_OFF || shares_history || 2 * known.keys >= own->keys)));
 }
 
-/* The primary's offset must be ahead by real writes, because only these show that it has saved. */
-static bool recovery_has_saved_more(
+/* The primary must have had writes that the replica lacks, because only these show that it has
+ * saved. An incomplete replica lacks some even at the same offset. */
+static bool recovery_has_saved_more(const struct recovery *recovery,
     const struct model_node *primary, const struct model_node *replica)
 {
     struct model_last_seen known = recovery_last_known(primary);
     int64_t lead = known.offset - replica->figures.offset;
     enum model_saving saving = primary->figures_at != 0 ? model_node_saving(primary) : known.saving;
+    bool is_level = heartbeat_may_explain(llabs(lead));
     return saving == MODEL_SAVES_RDB && known.unsaved_changes == 0 &&
-           strcmp(known.replid, replica->figures.replid) == 0 && lead > 0 &&
-           !heartbeat_may_explain(lead);
+           strcmp(known.replid, replica->figures.replid) == 0 &&
+           (is_level ? recovery->is_incomplete : lead > 0);
 }
 
 static void recovery_compare_with_file(
     struct recovery *recovery, const struct model *model, const struct model_node *primary)
 {
     const struct model_node *replica = model->nodes[recovery->replica];
-    bool is_outdated = recovery->copy == RECOVERY_OLD_COPY && model_node_is_lost(primary);
+    bool has_skipped = recovery->copy != RECOVERY_NO_COPY && model_node_may_lack_writes(replica) &&
+                       recovery_disk_of(primary) != RECOVERY_DISK_EMPTY;
+    bool is_outdated =
+        (recovery->copy == RECOVERY_OLD_COPY || has_skipped) && model_node_is_lost(primary);
+    recovery->is_incomplete = is_outdated && replica->figures_at != 0 &&
+                              (has_skipped || recovery_is_incomplete(model, primary, replica));
     recovery->is_lagging = is_outdated && !recovery->is_disconnected_early &&
                            (replica->figures.link_up || replica->figures.link_down_for >= 0) &&
                            replica->figures.offset > 0 &&
-                           recovery_is_behind(model, primary, replica);
-    recovery->has_saved_more = is_outdated && recovery_has_saved_more(primary, replica);
+                           (recovery->is_incomplete || recovery_is_behind(model, primary, replica));
+    recovery->has_saved_more = is_outdated && recovery_has_saved_more(recovery, primary, replica);
     recovery->file_may_be_newer = recovery->is_lagging || recovery->has_saved_more ||
                                   recovery_may_have_newer_file(recovery, primary, replica);
 }

@@ -61,7 +61,8 @@ struct recovery {
     /* The primary may since have saved all that such a replica, a restarted one or a lagging one
      * has: it isn't known to have restarted. */
     bool file_may_be_newer;
-    bool is_lagging;     /* only offsets show that `replica` is outdated, not since when */
+    bool is_incomplete;  /* `replica` has skipped, evicted or lost some of what it has received */
+    bool is_lagging;     /* `replica` is outdated, but not since a known time: compare offsets */
     bool has_saved_more; /* the primary was last seen with more writes, and had saved them all */
     enum recovery_disk disk;
     int64_t strays; /* recovery_count_strays() of `replica`, or RECOVERY_STRAYS_UNKNOWN */

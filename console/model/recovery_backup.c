@@ -165,7 +165,13 @@ struct recovery_backup recovery_backup_describe_all(
     size_t len = strlen(backup.text);
     if (len > 0 && (recovery->diverged != NULL || (recovery->copy == RECOVERY_OLD_COPY &&
                                                       recovery->disk != RECOVERY_DISK_FULL)))
-        text_print(backup.text + len, sizeof backup.text - len, "%s", recovery_backup_replace_hint);
+        len += text_print(
+            backup.text + len, sizeof backup.text - len, "%s", recovery_backup_replace_hint);
+    if (recovery->is_incomplete && recovery->takes_over && recovery->disk != RECOVERY_DISK_EMPTY)
+        text_print(backup.text + len, sizeof backup.text - len,
+            "; if %s takes over and refuses these keys, restore them after a failover back to %s",
+            finding_node_name(model, recovery->replica).text,
+            finding_node_name(model, primary).text);
     return backup;
 }
 

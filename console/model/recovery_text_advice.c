@@ -294,7 +294,8 @@ static struct finding_text recovery_describe_newer_file(
     struct format time, keys;
     if (recovery->has_saved_more)
         text_print(text.text, sizeof text.text,
-            "still has its RDB file, which held %s and all its writes when it was last seen",
+            "still has its RDB file, which held %s and all its writes when it was last seen "
+            "(slotd-check-rdb and redis-check-rdb count the keys)",
             format_keys(&keys, recovery_last_known(model->nodes[primary]).keys));
     else if (recovery->is_lagging)
         text_print(text.text, sizeof text.text,
@@ -336,7 +337,7 @@ static size_t recovery_advise_before_takeover(const struct model *model, int pri
             name.text, name.text);
     if (recovery->file_may_be_newer)
         len += text_print(text + len, size - len,
-            "if %s %s, start it again%s: its RDB file is newer than the data of %s. Otherwise, ",
+            "if %s %s, start it again%s: its RDB file has writes that %s lacks. Otherwise, ",
             name.text, recovery_describe_newer_file(model, primary, recovery).text,
             recovery->disk == RECOVERY_DISK_UNKNOWN ||
                     model->nodes[primary]->figures.aof > MODEL_AOF_OFF

@@ -196,6 +196,30 @@ Test(console_recovery, the_file_of_a_primary_may_be_newer_than_a_lagging_replica
     }
 }
 
+/* The replica is at the primary's offset, or ahead by a PING or a write, but lacks keys. */
+Test(console_recovery, the_file_of_a_primary_may_have_more_than_an_incomplete_replica)
+{
+    static const struct {
+        int unsaved, lead;
+        const char *condition;
+    } cases[] = { { 0, 0, "if 7001 still has its RDB file" },
+        { 0, 14, "if 7001 still has its RDB file" }, { 0, 33, "a repl-offset of at least 1033 " },
+        { 1, 0, "a repl-offset of at least 1000 " } };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        outage_lose_primary(&model, outage_servers[1], &outage_disks[1],
+            &(struct outage_copy){ .keys = OLD }, 2, true);
+        struct model_figures *its = &model->nodes[fake_cluster_find(model, 7001)]->figures,
+                             *own = &model->nodes[fake_cluster_find(model, 7005)]->figures;
+        strcpy(its->replid, "history");
+        strcpy(own->replid, "history");
+        its->offset = 1000;
+        own->offset = 1000 + cases[i].lead;
+        its->unsaved_changes = cases[i].unsaved;
+        outage_expect_advice(model, "slots-not-served", cases[i].condition);
+        outage_expect_advice(model, "slots-not-served", "after a failover back to 7001");
+    }
+}
+
 Test(console_recovery, a_restarted_former_primary_may_be_older_than_the_file_of_its_successor)
 {
     outage_lose_primary(&model, outage_servers[1], &outage_disks[1],
