@@ -427,6 +427,8 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
 static bool lost_data_can_replace(const struct lost_data_question *question,
     const struct lost_data_processes *processes, const struct lost_data_answer *answer)
 {
+    if (question->has_own_changes && answer->keys > data_set_count_keys())
+        return false; /* its offset doesn't show which keys it has deleted itself */
     if (!processes->followed[0] && !answer->predates_election &&
         !lost_data_is_clearly_less(answer->keys))
         return false;

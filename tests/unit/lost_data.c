@@ -77,6 +77,16 @@ Test(lost_data, empty_rdb_file_of_redis_is_judged_by_its_position)
     cr_expect_eq(judge("master_replid2:" OTHER "\r\nsecond_repl_offset:5042"), LOST_DATA_LATE);
 }
 
+Test(lost_data, replica_that_has_evicted_keys_replaces_no_primary_with_more)
+{
+    static const char older[] = "master_replid2:" STREAM "\r\nsecond_repl_offset:1000\r\n"
+                                "rdb_last_load_keys_loaded:2\r\ndb0:keys=2,expires=0";
+    cr_expect_eq(judge(older), LOST_DATA_SOME);
+    question.has_own_changes = true;
+    cr_expect_eq(judge(older), LOST_DATA_LATE);
+    cr_expect_eq(judge("second_repl_offset:-1"), LOST_DATA_SOME, "an empty one is replaced");
+}
+
 Test(lost_data, new_keys_do_not_hide_a_flush_in_the_rdb_file_of_redis)
 {
 #define REFILLED                                                                                   \
