@@ -70,9 +70,10 @@ struct finding_row {
     enum finding_place place;
     bool limits_sight;  /* other findings may be missing because of it, so `status` shows it, too */
     bool needs_monitor; /* found only when the user has asked for hot keys, see load_sample.h */
-    bool shown_by_status;  /* `status` shows it, although it is only a note */
-    bool note_if_no_slots; /* clients write nothing to a node without slots */
-    bool is_announcement;  /* reports an announcement (changes.h), so it is never withheld */
+    bool shown_by_status;       /* `status` shows it, although it is only a note */
+    bool note_if_no_slots;      /* clients write nothing to a node without slots */
+    bool compares_with_primary; /* it is resolved only if its node is a connected replica */
+    bool is_announcement;       /* reports an announcement (changes.h), so it is never withheld */
 };
 
 struct finding {

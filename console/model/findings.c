@@ -312,12 +312,15 @@ static void findings_write_past(const char *text, char *past, size_t size)
     buffer_free(&out);
 }
 
-/* Most warnings about a replica compare it with its primary. */
-static bool findings_is_beyond_check(const struct model *model, const struct model_node *node)
+/* Whether the finding may have ended only because it can no longer be checked. */
+static bool findings_is_beyond_check(
+    const struct model *model, const struct finding *finding, const struct model_node *node)
 {
+    if (model_node_is_lost(node) || !finding->row->compares_with_primary)
+        return model_node_is_lost(node);
     int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    return model_node_is_lost(node) ||
-           (primary != MODEL_NOBODY && model_node_is_lost(model->nodes[primary]));
+    return primary == MODEL_NOBODY || model_node_is_lost(model->nodes[primary]) ||
+           !node->figures.link_up;
 }
 
 static void findings_log_over(struct model *model, const struct findings *before,
@@ -331,8 +334,8 @@ static void findings_log_over(struct model *model, const struct findings *before
         int node =
             node_id_is_set(&finding->node) ? model_find_id(model, &finding->node) : MODEL_NOBODY;
         if (finding->severity != FINDING_PROBLEM && !finding->explains && node != MODEL_NOBODY &&
-            findings_is_beyond_check(model, model->nodes[node]))
-            continue; /* the warning isn't known to be resolved */
+            findings_is_beyond_check(model, finding, model->nodes[node]))
+            continue;
         char over[40], past[sizeof finding->logged_text];
         snprintf(over, sizeof over,
             "resolved after %.20s: ", format_duration(&age, now - finding->since));

@@ -81,19 +81,30 @@ Test(console_findings_log, are_logged_when_they_begin_get_worse_and_end)
     cr_expect_eq(count_events("7002 rejects clients", false), 1);
 }
 
-Test(console_findings_log, about_a_replica_are_not_resolved_by_the_loss_of_its_primary)
+Test(console_findings_log, about_a_replica_are_resolved_only_while_it_is_connected)
 {
     const char *info =
         "role:%s\r\nmaster_link_status:up\r\nmaster_replid:a\r\nmaster_repl_offset:100\r\n"
         "slave_repl_offset:100\r\ndb0:keys=%d,expires=0\r\n";
-    fake_cluster_create(model, "0-5460", "10923-16383");
-    fake_cluster_say(model, 7001, scratch_printf(info, "master", 600));
-    fake_cluster_say(model, 7004, scratch_printf(info, "slave", 300));
-    fake_cluster_update(model);
-    cr_assert_eq(count_events("replica 7004 is missing", false), 1);
-    fake_cluster_silence(model, 7001);
-    cr_expect_null(fake_cluster_finding(model, "replica-incomplete"));
-    cr_expect_eq(count_events("replica 7004 was missing", true), 0);
+    enum { SYNCHRONIZED, LINK_DOWN, PRIMARY_DOWN };
+    for (int end = SYNCHRONIZED; end <= PRIMARY_DOWN; end++) {
+        teardown();
+        setup();
+        fake_cluster_create(model, "0-5460", "10923-16383");
+        fake_cluster_say(model, 7001, scratch_printf(info, "master", 600));
+        fake_cluster_say(model, 7004, scratch_printf(info, "slave", 300));
+        fake_cluster_update(model);
+        cr_assert_eq(count_events("replica 7004 is missing", false), 1);
+        if (end == SYNCHRONIZED)
+            fake_cluster_say(model, 7004, scratch_printf(info, "slave", 600));
+        else if (end == LINK_DOWN)
+            model->nodes[fake_cluster_find(model, 7004)]->figures.link_up = false;
+        else
+            fake_cluster_silence(model, 7001);
+        fake_cluster_update(model);
+        cr_expect_null(fake_cluster_finding(model, "replica-incomplete"));
+        cr_expect_eq(count_events("replica 7004 was missing", true), end == SYNCHRONIZED);
+    }
 }
 
 Test(console_findings_log, end_with_the_words_with_which_they_began)
