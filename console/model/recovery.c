@@ -315,7 +315,9 @@ static bool recovery_is_incomplete(
     bool has_evicted =
         figures->evicted > 0 && !model_are_full_caches(&primary->figures, figures) &&
         strcmp(replica->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "no") == 0;
-    return has_fewer || has_evicted || replica_json_of(model, replica) == REPLICA_JSON_LACKS ||
+    bool has_skipped = model_node_is_lost(primary) && model_node_may_lack_writes(replica);
+    return has_fewer || has_evicted || has_skipped ||
+           replica_json_of(model, replica) == REPLICA_JSON_LACKS ||
            capacity_lacks_database(replica, primary) || model_count_misplaced(primary, replica) > 0;
 }
 
@@ -686,12 +688,9 @@ static void recovery_compare_with_file(
     struct recovery *recovery, const struct model *model, const struct model_node *primary)
 {
     const struct model_node *replica = model->nodes[recovery->replica];
-    bool has_skipped = recovery->copy != RECOVERY_NO_COPY && model_node_may_lack_writes(replica) &&
-                       recovery_disk_of(primary) != RECOVERY_DISK_EMPTY;
-    bool is_outdated =
-        (recovery->copy == RECOVERY_OLD_COPY || has_skipped) && model_node_is_lost(primary);
-    recovery->is_incomplete = is_outdated && replica->figures_at != 0 &&
-                              (has_skipped || recovery_is_incomplete(model, primary, replica));
+    bool is_outdated = recovery->copy == RECOVERY_OLD_COPY && model_node_is_lost(primary);
+    recovery->is_incomplete =
+        is_outdated && replica->figures_at != 0 && recovery_is_incomplete(model, primary, replica);
     recovery->is_lagging = is_outdated && !recovery->is_disconnected_early &&
                            (replica->figures.link_up || replica->figures.link_down_for >= 0) &&
                            replica->figures.offset > 0 &&

@@ -220,6 +220,18 @@ Test(console_recovery, the_file_of_a_primary_may_have_more_than_an_incomplete_re
     }
 }
 
+Test(console_recovery, a_replica_that_has_rejected_writes_is_outdated_whatever_its_keys)
+{
+    outage_lose_primary(
+        &model, outage_servers[1], &outage_disks[1], &(struct outage_copy){ .keys = ALL }, 2, true);
+    int primary = fake_cluster_find(model, 7001), replica = fake_cluster_find(model, 7005);
+    cr_expect_eq(recovery_find(model, primary, replica).copy, RECOVERY_FULL_COPY);
+    model->nodes[replica]->figures.has_rejected = true;
+    struct recovery recovery = recovery_find(model, primary, replica);
+    cr_expect_eq(recovery.copy, RECOVERY_OLD_COPY);
+    cr_expect(recovery.needs_consent && recovery.file_may_be_newer);
+}
+
 Test(console_recovery, a_restarted_former_primary_may_be_older_than_the_file_of_its_successor)
 {
     outage_lose_primary(&model, outage_servers[1], &outage_disks[1],
