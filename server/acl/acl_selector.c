@@ -198,7 +198,7 @@ static void acl_selector_set_category(struct acl_selector *selector, unsigned ca
  * use the names from before rename-command. */
 static const struct command_entry *acl_selector_find_command(struct bytes name)
 {
-    if (name.len == 0)
+    if (name.len == 0 || acl_selector_has_spaces(name)) /* an aclfile couldn't hold such a rule */
         return NULL;
     const struct command_entry *entry = command_by_original_name(name);
     return entry != NULL ? entry : command_by_name(name);

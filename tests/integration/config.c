@@ -101,6 +101,13 @@ Test(config, command_may_be_renamed_twice_and_to_any_name)
     node_expect(node, "-ERR unknown command 'first'*", "first a");
 }
 
+Test(config, acl_rules_refuse_a_new_name_that_an_aclfile_could_not_hold)
+{
+    struct node *node = node_start("rename-command CONFIG \"my config\"\n");
+    node_expect(node, "-ERR*", "ACL SETUSER app %s", "-my config");
+    node_expect(node, "-ERR*", "ACL SETUSER app %s", "+my config|get");
+}
+
 Test(config, acl_rules_use_the_original_names_of_renamed_commands)
 {
     struct node *node = node_start("rename-command CONFIG hidden\nrename-command KEYS \"\"\n"
