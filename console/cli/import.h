@@ -70,7 +70,7 @@ struct import {
     bool no_sizes;        /* the source has refused MEMORY USAGE */
     json_t *polled;       /* owned; by address, what the last import_poll_sources has found */
     size_t waiting;       /* for answers */
-    bool old;             /* the source is older than Redis 7.0, and has no PEXPIRETIME */
+    bool old;             /* the source has no PEXPIRETIME: it is old, or has disabled it */
     bool no_transactions; /* the source has refused one */
     int64_t clock;        /* of such a source, before it was asked for a group; ms since 1970 */
     struct cli_functions functions;

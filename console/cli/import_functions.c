@@ -34,6 +34,8 @@ static void import_note_unlisted(
     bool has_libraries = reply != NULL && reply_text(reply, &info) &&
                          reply_field_number(info, "number_of_libraries", 0) > 0;
     freeReplyObject(reply);
+    if (import->old && !has_libraries && strstr(why, "unknown command") != NULL)
+        return; /* functions were added in Redis 7.0 */
     error_set(&error, "the source's functions were not copied: %.200s", why);
     if (!import->functions_refused)
         cli_announce(import->cli, "%s", error.text);
@@ -66,7 +68,7 @@ void import_read_functions(struct import *import)
 {
     cli_functions_free(&import->functions);
     import->uncopied.text[0] = '\0';
-    if (import->match != NULL || import->old)
+    if (import->match != NULL)
         return;
     size_t count = import->source_count, first = 0;
     while (first < count && !node_id_equal(&import->ids[first], &import->named))

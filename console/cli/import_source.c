@@ -673,7 +673,7 @@ bool import_uses_database(struct import *import, const struct address *source, u
     return uses;
 }
 
-/* Functions and PEXPIRETIME were added in Redis 7.0. */
+/* PEXPIRETIME was added in Redis 7.0. */
 static void import_check_version(struct import *import)
 {
     struct bytes argv[] = { BYTES("PEXPIRETIME"), BYTES("") };

@@ -675,6 +675,18 @@ Test(console_nodes, import_does_not_make_a_key_with_pttl_0_permanent, VARIANT_TE
     cr_expect(ttl > 0 && ttl <= 1000000);
 }
 
+Test(console_nodes, import_copies_functions_from_a_source_without_pexpiretime, CASE_TEST)
+{
+    struct node *old = node_start_program("redis-server", "rename-command PEXPIRETIME \"\"\n");
+    struct node *node = node_start_owner("");
+    node_expect(old, "OK", "SET key value");
+    node_expect(old, "lib", "FUNCTION LOAD %s",
+        "#!lua name=lib\nredis.register_function('f', function() return 7 end)");
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(node), node_address(old)), 0, "%s",
+        slotctl_output);
+    node_expect(node, "7", "FCALL f 0");
+}
+
 /* The source is only reachable at a mapped address, too. */
 Test(console_nodes, import_warns_of_a_replica_without_its_primary)
 {
