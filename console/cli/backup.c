@@ -257,11 +257,32 @@ static bool backup_look_at_replicas(struct backup *backup, const struct model *m
     return true;
 }
 
+/* A primary that couldn't be asked yet, for lack of connections on either side; or NULL. Its first
+ * answer would look like a restart. */
+static const struct model_node *backup_find_unseen_primary(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->slot_count > 0 && node->run_id[0] == '\0' &&
+            (node->contact == MODEL_CLIENTS_FULL || node->contact == MODEL_NOT_ASKED))
+            return node;
+    }
+    return NULL;
+}
+
+static bool backup_sees_all_primaries(void *model)
+{
+    return backup_find_unseen_primary(model) == NULL;
+}
+
 /* Uses the model as of the last poll. */
 static bool backup_choose(struct backup *backup)
 {
     const struct model *model = backup->cli->model;
     backup->count = 0;
+    const struct model_node *unseen = backup_find_unseen_primary(model);
+    if (unseen != NULL)
+        return model_node_fail(unseen, &backup->error);
     if (!backup_look_at_slots(backup, model) || !backup_look_at_replicas(backup, model))
         return false;
     free(backup->shards);
@@ -787,6 +808,10 @@ static int backup_run(struct cli *cli, const struct cli_arguments *arguments)
     if (!backup_folder_check(path, &backup.error))
         return cli_fail(cli, CLI_USAGE, "%s", backup.error.text);
     if (cli_model_with_losses(cli) == NULL)
+        return CLI_NO_CONNECTION;
+    if (!backup_sees_all_primaries(cli->model) &&
+        client_run_until(cli->client, backup_sees_all_primaries, cli->model, CATCH_UP_MS) &&
+        cli_model_with_losses(cli) == NULL)
         return CLI_NO_CONNECTION;
     if (lost_keys_are_in_doubt(cli->model)) /* an earlier line of a batch file has seen the keys */
         cli_remember_losses(cli);

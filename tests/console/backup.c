@@ -138,6 +138,28 @@ Test(console_backup, the_plan_gives_no_key_count_without_info, CASE_TEST)
     cr_expect(slotctl_printed("an unknown number of keys"), "%s", slotctl_output);
 }
 
+Test(console_backup, a_primary_at_maxclients_is_not_taken_for_restarted, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, at_once);
+    struct node *full = cluster->nodes[1];
+    const char *output = scratch_path("backup.out");
+    const char *command =
+        scratch_printf("-p %d backup %s", cluster_first_port(cluster), scratch_path("backup"));
+    int status;
+    cluster_fill(cluster, "key:", 30);
+    node_expect(full, "OK", "CONFIG SET maxclients 1");
+    cr_expect_eq(slotctl("%s", command), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("max number of clients") && !slotctl_printed("restarted"), "%s",
+        slotctl_output);
+
+    node_expect(full, "OK", "CONFIG RESETSTAT");
+    pid_t pid = slotctl_start(output, command);
+    wait_until(20000, node_info_number(full, "rejected_connections") > 0);
+    node_expect(full, "OK", "CONFIG SET maxclients 100");
+    cr_assert_eq(waitpid(pid, &status, 0), pid);
+    cr_expect_eq(status, 0, "%s", file_read(output, NULL));
+}
+
 Test(console_backup, a_forgotten_primary_is_saved_too)
 {
     struct cluster *cluster = cluster_start(3, 0, at_once);
