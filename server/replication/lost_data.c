@@ -357,6 +357,8 @@ static bool lost_data_is_contained(struct bytes info, const struct lost_data_que
         return false; /* it has skipped the JSON commands in the stream */
     if (lost_data_find_number(info, "\nunexpected_error_replies:") > 0)
         return false; /* as a replica, it has skipped other commands */
+    if (lost_data_find_number(info, "\nevicted_keys_as_replica:") > 0)
+        return false;
     int64_t earlier = lost_data_find_end(info, history->second_id);
     return lost_data_ends_by(question, lost_data_find_end(info, question->have->id)) ||
            lost_data_ends_by(question, lost_data_find_end(info, question->loaded_id)) ||
@@ -427,8 +429,9 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
 static bool lost_data_can_replace(const struct lost_data_question *question,
     const struct lost_data_processes *processes, const struct lost_data_answer *answer)
 {
-    if (question->has_own_changes && answer->keys > data_set_count_keys())
-        return false; /* its offset doesn't show which keys it has deleted itself */
+    if (question->has_evicted && answer->keys > 0 && !answer->started_empty &&
+        !answer->has_other_origin)
+        return false; /* the primary may have the last copy of the evicted keys */
     if (!processes->followed[0] && !answer->predates_election &&
         !lost_data_is_clearly_less(answer->keys))
         return false;

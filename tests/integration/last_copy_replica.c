@@ -27,6 +27,28 @@ Test(last_copy_replica, new_replica_cannot_take_over_before_it_is_in_sync)
     cr_expect_eq(cluster_count_wrong(cluster, "k", KEYS), 0);
 }
 
+/* PFCOUNT changes a cached value on the replica, but removes nothing. */
+Test(last_copy_replica, only_evictions_since_the_last_full_sync_count_against_a_replica, CASE_TEST)
+{
+    struct node *primary = node_start(""),
+                *replica =
+                    node_start("replica-ignore-maxmemory no\nmaxmemory-policy allkeys-lru\n");
+    node_expect(primary, "1", "PFADD log a b");
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "2", "PFCOUNT log");
+    cr_expect_null(strstr(node_text(replica, "INFO replication"), "evicted_keys_as_replica"));
+
+    node_expect(replica, "OK", "CONFIG SET maxmemory 1");
+    wait_until(20000, strstr(node_text(replica, "INFO replication"), "evicted_keys_as_replica:1"));
+    node_expect(replica, "OK", "CONFIG SET maxmemory 0");
+    struct node *other = node_start("");
+    node_expect(other, "OK", "SET key value");
+    node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(other));
+    wait_until(20000, node_in_sync(replica, other));
+    cr_expect_null(strstr(node_text(replica, "INFO replication"), "evicted_keys_as_replica"));
+}
+
 /* Both have offset 0 while the replica is loading. */
 Test(last_copy_replica, standalone_failover_does_not_promote_a_replica_without_data, LONG_TEST)
 {

@@ -5,6 +5,7 @@
 #include "server/replication/role.h"
 #include "server/script/function.h"
 #include "server/sys/clock.h"
+#include "tests/support/scratch.h"
 #include "tests/support/whole_store.h"
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -77,14 +78,23 @@ Test(lost_data, empty_rdb_file_of_redis_is_judged_by_its_position)
     cr_expect_eq(judge("master_replid2:" OTHER "\r\nsecond_repl_offset:5042"), LOST_DATA_LATE);
 }
 
-Test(lost_data, replica_that_has_evicted_keys_replaces_no_primary_with_more)
+Test(lost_data, replica_that_has_evicted_keys_replaces_only_an_empty_primary)
 {
     static const char older[] = "master_replid2:" STREAM "\r\nsecond_repl_offset:1000\r\n"
                                 "rdb_last_load_keys_loaded:2\r\ndb0:keys=2,expires=0";
     cr_expect_eq(judge(older), LOST_DATA_SOME);
-    question.has_own_changes = true;
+    question.has_evicted = true;
     cr_expect_eq(judge(older), LOST_DATA_LATE);
     cr_expect_eq(judge("second_repl_offset:-1"), LOST_DATA_SOME, "an empty one is replaced");
+}
+
+Test(lost_data, a_successor_that_had_evicted_keys_is_not_known_to_have_all_writes)
+{
+    struct lost_data_processes same = { .followed = "new" };
+    static const char ahead[] = "master_replid:" STREAM "\r\nmaster_repl_offset:6000\r\n";
+    cr_expect_eq(judge_with(same, ahead), LOST_DATA_NONE);
+    cr_expect_eq(
+        judge_with(same, scratch_printf("%sevicted_keys_as_replica:1", ahead)), LOST_DATA_LATE);
 }
 
 Test(lost_data, new_keys_do_not_hide_a_flush_in_the_rdb_file_of_redis)
