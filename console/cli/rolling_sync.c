@@ -98,7 +98,7 @@ static int rolling_sync_check_types(struct cli *cli, const struct cli_node *node
         return CLI_DONE;
     struct cli_node asked = { .id = primary->id, .address = primary->address };
     model_node_name(model, plan_primary_of(model, index), asked.name, sizeof asked.name);
-    int code = rolling_to_check_vector_sets(cli, &asked);
+    int code = rolling_to_check_types(cli, &asked);
     freeReplyObject(asked.reply);
     return code;
 }

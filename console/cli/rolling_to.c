@@ -49,24 +49,39 @@ static bool rolling_to_is_array(const redisReply *reply, size_t elements)
 /* An append-only file still has the commands that created deleted keys. */
 #define REWRITE_ADVICE "If you delete these keys, also run: slotctl call BGREWRITEAOF"
 
-int rolling_to_check_vector_sets(struct cli *cli, struct cli_node *node)
+static int rolling_to_check_type(
+    struct cli *cli, struct cli_node *node, const char *type, const char *plural)
 {
     char cursor[24] = "0";
     struct bytes text;
     do {
         if (!ASK(cli, node, BYTES("SCAN"), bytes_of(cursor), BYTES("COUNT"), BYTES("1000"),
-                BYTES("TYPE"), BYTES("vectorset")) ||
+                BYTES("TYPE"), bytes_of(type)) ||
             !rolling_to_is_array(node->reply, 2) || !reply_text(node->reply->element[0], &text))
             return rolling_to_fail_asking(cli, node, "SCAN");
         snprintf(cursor, sizeof cursor, "%.*s", BYTES_SHOWN(text, 20));
         const redisReply *keys = node->reply->element[1];
         if (rolling_to_is_array(keys, 1) && reply_text(keys->element[0], &text))
             return cli_fail(cli, CLI_PROBLEM,
-                "%s has vector sets, such as the key \"%.*s\", and slotd can't load "
+                "%s has %s, such as the key \"%.*s\", and slotd can't load "
                 "them. " REWRITE_ADVICE,
-                node->name, BYTES_SHOWN(text, 100));
+                node->name, plural, BYTES_SHOWN(text, 100));
     } while (strcmp(cursor, "0") != 0);
     return CLI_DONE;
+}
+
+int rolling_to_check_types(struct cli *cli, struct cli_node *node)
+{
+    struct bytes info, number;
+    char version[MODEL_VERSION_MAX] = "";
+    if (!ASK(cli, node, BYTES("INFO"), BYTES("server")) || !reply_text(node->reply, &info))
+        return rolling_to_fail_asking(cli, node, "INFO");
+    if (reply_field(info, "redis_version", &number))
+        snprintf(version, sizeof version, "%.*s", BYTES_SHOWN(number, sizeof version - 1));
+    int code = rolling_to_check_type(cli, node, "vectorset", "vector sets");
+    return code == CLI_DONE && strverscmp(version, "8.8") >= 0
+               ? rolling_to_check_type(cli, node, "array", "arrays")
+               : code;
 }
 
 /* Two modules are built in: Lua in Valkey, and vector sets in Redis. */
@@ -90,7 +105,7 @@ static int rolling_to_check_modules(struct cli *cli, struct cli_node *node, bool
                 "%s has loaded the module %.*s, and slotd supports neither modules nor their data. "
                 "If you don't use the module, remove it from all nodes first",
                 node->name, BYTES_SHOWN(name, 60));
-    return vector_sets && primary ? rolling_to_check_vector_sets(cli, node) : CLI_DONE;
+    return vector_sets && primary ? rolling_to_check_types(cli, node) : CLI_DONE;
 }
 
 /* The command is missing in old versions, or has been renamed. */

@@ -12,8 +12,8 @@ bool rolling_to_runs(const struct model *model, const struct node_id *node, cons
  * nothing. Returns an exit code. */
 int rolling_to_check_nodes(struct cli *cli, struct cli_nodes *nodes, const char *program);
 
-/* Fails if this Redis 8 node has a vector set, which slotd can't load. Returns an exit code. */
-int rolling_to_check_vector_sets(struct cli *cli, struct cli_node *node);
+/* Fails if this Redis 8 node has a vector set or an array, which slotd can't load. Returns an exit code. */
+int rolling_to_check_types(struct cli *cli, struct cli_node *node);
 
 /* Fails if a node that runs another program has executed commands that read or write keys, and that
  * this program doesn't have. Only a node that runs the program can tell, so *checked is false as
