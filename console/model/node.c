@@ -179,7 +179,7 @@ bool model_version_reads(const char *version, const char *other)
     if (strcmp(program, "valkey") == 0 && strcmp(other_program, "redis") == 0)
         return other_major < 7 || (other_major == 7 && other_minor <= 2);
     if (strcmp(program, other_program) != 0)
-        return strcmp(program, "slotd") == 0 || strcmp(other_program, "slotd") == 0;
+        return strcmp(program, "slotd") == 0 || (strcmp(other_program, "slotd") == 0 && major >= 7);
     return major > other_major || (major == other_major && minor >= other_minor);
 }
 

@@ -747,3 +747,10 @@ Test(console_recovery, a_connection_attempt_is_no_sign_of_life)
     cr_expect_not(seems_to_run("connected", 0));
     cr_expect(seems_to_run("connected", 1));
 }
+
+Test(console_recovery, only_redis_7_and_later_read_the_files_of_slotd)
+{
+    cr_expect_not(model_version_reads("redis 6.2.6", "slotd 0.1.0"));
+    cr_expect(model_version_reads("redis 7.0.15", "slotd 0.1.0"));
+    cr_expect(model_version_reads("slotd 0.1.0", "redis 6.2.6"));
+}
