@@ -15,6 +15,15 @@ static bool cli_functions_are_known(const char *error)
     return strstr(error, "Library '") != NULL && strstr(error, "already exists") != NULL;
 }
 
+static bool cli_functions_have_conflict(const struct cli_nodes *nodes)
+{
+    for (size_t i = 0; i < nodes->count; i++)
+        if (strstr(nodes->items[i].error, "already exists") != NULL &&
+            !cli_functions_are_known(nodes->items[i].error))
+            return true;
+    return false;
+}
+
 /* The servers accept name= in any case, and quotes around the name or the whole word. */
 struct bytes cli_functions_name(struct bytes code)
 {
@@ -116,6 +125,23 @@ bool cli_functions_check_versions(
     return ok;
 }
 
+/* A function may have moved to another library, which can be loaded only once the first one has
+ * been replaced. Loads the libraries that succeed in some order, and reports nothing. */
+static void cli_functions_load_in_any_order(
+    struct cli *cli, struct cli_nodes *nodes, const struct cli_functions *functions)
+{
+    struct bytes argv[4] = { BYTES("FUNCTION"), BYTES("LOAD"), BYTES("REPLACE") };
+    for (size_t before = SIZE_MAX, left = SIZE_MAX - 1; left > 0 && left < before;) {
+        before = left;
+        left = 0;
+        for (size_t i = 0; i < functions->count; i++) {
+            argv[3] = buffer_bytes(&functions->codes[i]);
+            cli_nodes_ask(cli, nodes, argv, 4);
+            left += cli_functions_have_conflict(nodes);
+        }
+    }
+}
+
 bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, bool replace,
     struct cli_keys *keys, struct error *refusal)
 {
@@ -123,6 +149,7 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
     struct cli_nodes nodes = {};
     struct cli_key_list refused = {}, differing = {};
     size_t count = functions->count, argc = replace ? 3 : 2, known = 0, loaded = 0;
+    bool may_reorder = replace;
     if (count > 0 && cli_nodes_choose_primaries(cli, &nodes) != CLI_DONE)
         snprintf(keys->failure, sizeof keys->failure, "%.399s", cli->error);
     for (size_t i = 0; i < count && keys->failure[0] == '\0'; i++) {
@@ -145,6 +172,11 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
         if (other != NULL)
             cli_key_list_add(&differing, 0, cli_functions_name(argv[argc]));
         cli_nodes_ask(cli, &nodes, argv, argc + 1);
+        if (may_reorder && cli_functions_have_conflict(&nodes)) {
+            may_reorder = false;
+            cli_functions_load_in_any_order(cli, &nodes, functions);
+            cli_nodes_ask(cli, &nodes, argv, argc + 1);
+        }
         for (size_t j = 0; j < nodes.count; j++)
             if (cli_functions_are_known(nodes.items[j].error))
                 there = true;

@@ -84,3 +84,29 @@ Test(console_libraries, the_highest_slot_stays_with_the_only_copy_of_a_library, 
     cr_expect(slotctl("%s 16383", reshard) == 1 && slotctl_printed("its highest slot"), "%s",
         slotctl_output);
 }
+
+static void load_library(struct node *node, const char *name, const char *functions)
+{
+    const char *code = scratch_printf("#!lua name=%s\n", name);
+    for (const char *f = functions; *f != '\0'; f++)
+        code = scratch_printf(
+            "%sredis.register_function('%c', function() return '%s' end)\n", code, *f, name);
+    node_expect(node, name, "FUNCTION LOAD %s", code);
+}
+
+/* The order in which the libraries are read isn't known, so both directions are tried. */
+Test(console_libraries, a_function_that_has_moved_to_another_library_is_imported, CASE_TEST)
+{
+    struct node *source = node_start(""), *target = node_start_owner("");
+    load_library(source, "a", "f");
+    load_library(source, "b", "g");
+    for (int i = 0; i < 2; i++) {
+        node_expect(target, "OK", "FUNCTION FLUSH");
+        load_library(target, i == 0 ? "a" : "b", "fg");
+        cr_expect_eq(
+            slotctl("-p %d --yes import %s --replace", node_port(target), node_address(source)), 0,
+            "%s", slotctl_output);
+        node_expect(target, "a", "FCALL f 0");
+        node_expect(target, "b", "FCALL g 0");
+    }
+}
