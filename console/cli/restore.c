@@ -410,6 +410,9 @@ static int restore_write(void *context)
 static int restore_do(struct restore *restore)
 {
     struct cli *cli = restore->cli;
+    int code = restore_check_other_run(restore);
+    if (code != CLI_DONE)
+        return code;
     restore->now = client_wall_clock();
     restore->largest = cli_keys_find_largest(restore->cli);
     cli_interrupt_catch(&restore->interrupt, cli);
@@ -417,7 +420,9 @@ static int restore_do(struct restore *restore)
     cli_interrupt_release(&restore->interrupt);
     if (!ok)
         return cli_fail(cli, CLI_PROBLEM, "%s\nnothing was written", restore->there.failure);
-    int code = restore_continue(restore);
+    code = restore_continue(restore);
+    if (code == CLI_DONE && (code = restore_check_other_run(restore)) != CLI_DONE)
+        return code;
     restore_print_plan(restore);
     if (code == CLI_DONE)
         code = restore_look_for_obstacles(restore);

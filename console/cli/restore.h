@@ -44,6 +44,7 @@ struct restore {
      * `written`, and possibly some of those up to `begun`. */
     int64_t written, begun;
     bool is_continued; /* there is such a restore */
+    bool was_listed;   /* restore_check_other_run has seen an operation with this command */
     /* Fingerprints from the start of its first run, and from the start of this run. */
     struct buffer original, current;
     bool left_out; /* earlier runs have skipped keys that may have changed, or some were refused */
@@ -76,6 +77,9 @@ int restore_fail_duplicates(const struct restore *restore);
 
 /* Records for `slotctl resume` what is being written, and the command that continues the work. */
 json_t *restore_about(const struct restore *restore);
+/* With --replace, fails if another slotctl is running the same restore, or has finished it since the
+ * last call. This one would start over, and undo what clients have written. Returns an exit code. */
+int restore_check_other_run(struct restore *restore);
 /* Checks whether the same restore was interrupted earlier. Returns an exit code, which is a failure
  * if that restore can't be continued. */
 int restore_continue(struct restore *restore);

@@ -55,17 +55,54 @@ json_t *restore_about(const struct restore *restore)
     return about;
 }
 
+static bool restore_has_command(const struct operation_entry *entry, const char *line)
+{
+    const json_t *lines = json_object_get(entry->about, "continue");
+    const char *first = json_string_value(json_array_get(lines, 0));
+    size_t len = strlen(line);
+    return first != NULL && strncmp(first, line, len) == 0 &&
+           (first[len] == '\0' || strcmp(first + len, " --accept-loss") == 0);
+}
+
 /* Whether the operation is this restore, and not running in another process. */
 static bool restore_is_entry(
     const struct restore *restore, const struct operation_entry *entry, const char *line)
 {
     const struct operation_file *own = restore->cli->file; /* `slotctl resume` has taken it */
-    const json_t *lines = json_object_get(entry->about, "continue");
-    const char *first = json_string_value(json_array_get(lines, 0));
     bool free = own != NULL ? operation_file_number(own) == entry->number : !entry->running;
-    size_t len = strlen(line);
-    return free && first != NULL && strncmp(first, line, len) == 0 &&
-           (first[len] == '\0' || strcmp(first + len, " --accept-loss") == 0);
+    return free && restore_has_command(entry, line);
+}
+
+int restore_check_other_run(struct restore *restore)
+{
+    if (!restore->replace || restore->cli->file != NULL)
+        return CLI_DONE;
+    struct operation_entries entries;
+    struct buffer line = {};
+    unsigned running = 0;
+    bool is_listed = false;
+    restore_write_command(restore, false, &line);
+    interrupted_read(restore->cli->model, &entries);
+    for (size_t i = 0; i < entries.count; i++) {
+        if (!restore_has_command(&entries.items[i], line.data))
+            continue;
+        is_listed = true;
+        if (entries.items[i].running)
+            running = entries.items[i].number;
+    }
+    operation_file_free_all(&entries);
+    buffer_free(&line);
+    if (running != 0)
+        return cli_fail(restore->cli, CLI_PROBLEM,
+            "nothing was written, because this restore is already running in another slotctl "
+            "(operation %u)",
+            running);
+    if (restore->was_listed && !is_listed)
+        return cli_fail(restore->cli, CLI_PROBLEM,
+            "nothing was written, because this restore was finished or forgotten while its files "
+            "were read");
+    restore->was_listed = is_listed;
+    return CLI_DONE;
 }
 
 /* Changes when a primary is added, removed, restarted or promoted, even in a failback. */

@@ -400,7 +400,8 @@ Test(console_restore_interrupted, only_one_slotctl_continues_a_restore, VARIANT_
     pid_t pid = slotctl_start(scratch_path("second"), scratch_printf("%s --accept-loss", restore));
     wait_until(30000, (slotctl("-p %d resume", node_port(node)), slotctl_printed("running")));
     cr_expect_eq(slotctl("%s", restore), 1, "%s", slotctl_output);
-    cr_expect(slotctl_printed("working on the same keys"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("is already running"), "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("40,000"), "it must stop before the other can finish");
     node_expect(node, "OK", "CLIENT UNPAUSE");
     waitpid(pid, NULL, 0);
 
