@@ -95,11 +95,12 @@ struct model_figures {
     int64_t bus_connections;
     int64_t commands_total; /* sent by clients; excludes those from a primary */
     int64_t hits, misses, evicted;
-    int64_t migrate_sockets; /* they stay open for 10 seconds after a MIGRATE */
-    int64_t offset;          /* replication offset; of a replica, how much it has processed */
-    int64_t uptime;          /* seconds */
-    int64_t clock_us;        /* since 1970, by the node's clock */
-    bool loading, syncing;   /* reading its data; getting a full sync */
+    int64_t evicted_as_replica; /* since its last full sync; only slotd reports it */
+    int64_t migrate_sockets;    /* they stay open for 10 seconds after a MIGRATE */
+    int64_t offset;             /* replication offset; of a replica, how much it has processed */
+    int64_t uptime;             /* seconds */
+    int64_t clock_us;           /* since 1970, by the node's clock */
+    bool loading, syncing;      /* reading its data; getting a full sync */
     int64_t loading_percent, loading_left; /* while loading; seconds */
     int64_t loading_since;                 /* seconds since 1970, by its own clock */
     int64_t replicas;                      /* connected replicas */

@@ -302,6 +302,15 @@ static bool recovery_has_larger_sibling(
            its->keys - its->expires > replica->figures.keys;
 }
 
+/* Redis and Valkey also count the keys that they have evicted as primaries, or before a full sync. */
+static bool recovery_has_evicted(const struct model_node *replica)
+{
+    if (model_node_is_slotd(replica))
+        return replica->figures.evicted_as_replica > 0;
+    return replica->figures.evicted > 0 &&
+           strcmp(replica->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "no") == 0;
+}
+
 /* Whether the replica lacks some of the data up to its own replication offset. */
 static bool recovery_is_incomplete(
     const struct model *model, const struct model_node *primary, const struct model_node *replica)
@@ -313,8 +322,7 @@ static bool recovery_is_incomplete(
                          : recovery_was_incomplete(&primary->last_seen, &replica->last_seen) &&
                                recovery_was_incomplete(&primary->last_seen, &own);
     bool has_evicted =
-        figures->evicted > 0 && !model_are_full_caches(&primary->figures, figures) &&
-        strcmp(replica->settings.values[SETTING_REPLICA_IGNORES_MAXMEMORY], "no") == 0;
+        recovery_has_evicted(replica) && !model_are_full_caches(&primary->figures, figures);
     bool has_skipped = model_node_is_lost(primary) && model_node_may_lack_writes(replica);
     return has_fewer || has_evicted || has_skipped ||
            replica_json_of(model, replica) == REPLICA_JSON_LACKS ||
@@ -679,9 +687,9 @@ static bool recovery_has_saved_more(const struct recovery *recovery,
     int64_t lead = known.offset - replica->figures.offset;
     enum model_saving saving = primary->figures_at != 0 ? model_node_saving(primary) : known.saving;
     bool is_level = heartbeat_may_explain(llabs(lead));
+    bool lacks_some = recovery->is_incomplete && (lead >= 0 || replica->figures.keys < known.keys);
     return saving == MODEL_SAVES_RDB && known.unsaved_changes == 0 &&
-           strcmp(known.replid, replica->figures.replid) == 0 &&
-           (is_level ? recovery->is_incomplete : lead > 0);
+           strcmp(known.replid, replica->figures.replid) == 0 && (is_level ? lacks_some : lead > 0);
 }
 
 static void recovery_compare_with_file(

@@ -220,6 +220,33 @@ Test(console_recovery, the_file_of_a_primary_may_have_more_than_an_incomplete_re
     }
 }
 
+/* The last writes can have the length of some PINGs. */
+Test(console_recovery, a_file_is_not_called_newer_than_a_replica_with_more_keys)
+{
+    outage_lose_primary(
+        &model, outage_servers[1], &outage_disks[1], &(struct outage_copy){ .keys = ALL }, 2, true);
+    int primary = fake_cluster_find(model, 7001), replica = fake_cluster_find(model, 7005);
+    struct model_figures *its = &model->nodes[primary]->figures,
+                         *own = &model->nodes[replica]->figures;
+    strcpy(its->replid, "history");
+    strcpy(own->replid, "history");
+    its->unsaved_changes = 0;
+    own->offset = its->offset + 588;
+    own->keys += 11;
+    own->has_rejected = true;
+    cr_expect_not(recovery_find(model, primary, replica).has_saved_more);
+}
+
+Test(console_recovery, a_slotd_replica_that_has_evicted_keys_is_outdated_whatever_its_settings)
+{
+    outage_lose_primary(
+        &model, outage_servers[0], &outage_disks[1], &(struct outage_copy){ .keys = ALL }, 2, true);
+    int primary = fake_cluster_find(model, 7001), replica = fake_cluster_find(model, 7005);
+    cr_expect_eq(recovery_find(model, primary, replica).copy, RECOVERY_FULL_COPY);
+    model->nodes[replica]->figures.evicted_as_replica = 200;
+    cr_expect_eq(recovery_find(model, primary, replica).copy, RECOVERY_OLD_COPY);
+}
+
 Test(console_recovery, a_replica_that_has_rejected_writes_is_outdated_whatever_its_keys)
 {
     outage_lose_primary(
