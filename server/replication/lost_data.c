@@ -424,26 +424,14 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
     return lack == LACK_YES && (question->is_elected || answer->was_flushed) ? LACK_PERHAPS : lack;
 }
 
-/* Whether the primary may have the last copy of keys that this replica has removed by itself. Unlike
- * Redis and Valkey, slotd saves them when it is replaced by a node that has evicted keys. */
-static bool lost_data_may_lack_keys(const struct lost_data_question *question,
-    const struct lost_data_processes *processes, const struct lost_data_answer *answer)
-{
-    if (answer->keys == 0 || answer->started_empty || answer->has_other_origin)
-        return false;
-    if (question->has_own_writes && answer->keys > data_set_count_keys())
-        return true;
-    return question->has_evicted &&
-           !(processes->is_slotd && lost_data_is_clearly_less(answer->keys));
-}
-
 /* Whether this node loses less by taking the primary's place than by copying its data. After its
  * own restart, it knows only from clocks that the primary has restarted, too. */
 static bool lost_data_can_replace(const struct lost_data_question *question,
     const struct lost_data_processes *processes, const struct lost_data_answer *answer)
 {
-    if (lost_data_may_lack_keys(question, processes, answer))
-        return false;
+    if (question->has_own_changes && answer->keys > 0 && !answer->started_empty &&
+        !answer->has_other_origin)
+        return false; /* the primary may have the last copy of keys that were removed here */
     if (!processes->followed[0] && !answer->predates_election &&
         !lost_data_is_clearly_less(answer->keys))
         return false;

@@ -83,17 +83,9 @@ Test(lost_data, replica_that_has_evicted_keys_replaces_only_an_empty_primary)
     static const char older[] = "master_replid2:" STREAM "\r\nsecond_repl_offset:1000\r\n"
                                 "rdb_last_load_keys_loaded:2\r\ndb0:keys=2,expires=0";
     cr_expect_eq(judge(older), LOST_DATA_SOME);
-    question.has_evicted = true;
+    question.has_own_changes = true;
     cr_expect_eq(judge(older), LOST_DATA_LATE);
     cr_expect_eq(judge("second_repl_offset:-1"), LOST_DATA_SOME, "an empty one is replaced");
-}
-
-Test(lost_data, writable_replica_replaces_no_primary_with_more_keys)
-{
-    question.has_own_writes = true;
-    cr_expect_eq(judge("master_replid2:" STREAM "\r\nsecond_repl_offset:1000\r\n"
-                       "rdb_last_load_keys_loaded:2\r\ndb0:keys=2,expires=0"),
-        LOST_DATA_LATE);
 }
 
 Test(lost_data, a_successor_that_had_evicted_keys_is_not_known_to_have_all_writes)
