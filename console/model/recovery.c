@@ -686,10 +686,9 @@ static bool recovery_has_saved_more(const struct recovery *recovery,
     struct model_last_seen known = recovery_last_known(primary);
     int64_t lead = known.offset - replica->figures.offset;
     enum model_saving saving = primary->figures_at != 0 ? model_node_saving(primary) : known.saving;
-    bool is_level = heartbeat_may_explain(llabs(lead));
-    bool lacks_some = recovery->is_incomplete && (lead >= 0 || replica->figures.keys < known.keys);
     return saving == MODEL_SAVES_RDB && known.unsaved_changes == 0 &&
-           strcmp(known.replid, replica->figures.replid) == 0 && (is_level ? lacks_some : lead > 0);
+           strcmp(known.replid, replica->figures.replid) == 0 && lead >= 0 &&
+           (recovery->is_incomplete || !heartbeat_may_explain(lead));
 }
 
 static void recovery_compare_with_file(

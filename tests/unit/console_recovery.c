@@ -203,7 +203,7 @@ Test(console_recovery, the_file_of_a_primary_may_have_more_than_an_incomplete_re
         int unsaved, lead;
         const char *condition;
     } cases[] = { { 0, 0, "if 7001 still has its RDB file" },
-        { 0, 14, "if 7001 still has its RDB file" }, { 0, 33, "a repl-offset of at least 1033 " },
+        { 0, 14, "a repl-offset of at least 1014 " }, { 0, 33, "a repl-offset of at least 1033 " },
         { 1, 0, "a repl-offset of at least 1000 " } };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         outage_lose_primary(&model, outage_servers[1], &outage_disks[1],
