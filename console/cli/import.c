@@ -668,10 +668,12 @@ static int import_run(struct cli *cli, const struct cli_arguments *arguments)
     if (code == CLI_DONE)
         code = import_announce(import);
     if (code == CLI_DONE && !cli->options.dry_run)
-        code = cli_plan_confirm_loss(
-                   cli, import->replace ? "Existing keys will be overwritten." : "", "Copy them?")
-                   ? cli_plan_run_whole(cli, import_about(import), import_copy_all, import)
-                   : CLI_NOT_CONFIRMED;
+        code =
+            cli_plan_confirm_loss(cli,
+                import->replace ? "Existing keys and function libraries will be overwritten." : "",
+                "Copy them?")
+                ? cli_plan_run_whole(cli, import_about(import), import_copy_all, import)
+                : CLI_NOT_CONFIRMED;
     cli_databases_free(&import->databases);
     import_disconnect(import);
     json_decref(import->polled);
@@ -721,7 +723,7 @@ const struct cli_command import_command = {
         "nothing is copied without --from-database.\n" CLI_ROOM_HELP,
     .options = { [IMPORT_MATCH] = { "--match", "PATTERN",
                      "only keys that match the pattern, as in KEYS" },
-        [IMPORT_REPLACE] = { "--replace", NULL, "overwrite keys that already exist" },
+        [IMPORT_REPLACE] = { "--replace", NULL, "overwrite existing keys and function libraries" },
         [IMPORT_DATABASE] = CLI_DATABASES_OPTION,
         [IMPORT_FOLLOW] = { "--follow", NULL, "keep copying changes until you switch over" },
         [IMPORT_ACCEPT_LOSS] = CLI_ROOM_OPTION },

@@ -100,6 +100,9 @@ static void restore_print_plan(const struct restore *restore)
         : restore->is_continued
             ? "of them already exist; only those known to be unchanged will be overwritten"
             : "of them already exist and will be overwritten");
+    if (restore->replace && !restore->is_continued && restore->functions.count > 0)
+        cli_print(cli, "  function libraries that overwrite those of the same name: %zu\n",
+            restore->functions.count);
     restore_print_age(restore);
     restore_print_missing_slots(restore);
     if (restore->modules[0] != '\0')
@@ -428,8 +431,9 @@ static int restore_do(struct restore *restore)
         code = restore_look_for_obstacles(restore);
     if (code != CLI_DONE || cli->options.dry_run)
         return code;
-    if (!cli_plan_confirm_loss(
-            cli, restore->replace ? "Existing keys will be overwritten." : "", "Restore them?"))
+    if (!cli_plan_confirm_loss(cli,
+            restore->replace ? "Existing keys and function libraries will be overwritten." : "",
+            "Restore them?"))
         return CLI_NOT_CONFIRMED;
     if (!restore_take_fingerprints(restore))
         return cli_fail(cli, CLI_PROBLEM, "%s\nnothing was written", restore->there.failure);
@@ -542,7 +546,7 @@ const struct cli_command restore_command = {
         "nothing is written without --from-database.\n" CLI_ROOM_HELP,
     .options = { [RESTORE_MATCH] = { "--match", "PATTERN",
                      "only keys that match the pattern, as in KEYS" },
-        [RESTORE_REPLACE] = { "--replace", NULL, "overwrite keys that already exist" },
+        [RESTORE_REPLACE] = { "--replace", NULL, "overwrite existing keys and function libraries" },
         [RESTORE_MISSING] = { "--missing", NULL, "restore only keys that don't exist" },
         [RESTORE_PARTIAL] = { "--partial", NULL, "restore the readable parts of damaged files" },
         [RESTORE_DATABASE] = CLI_DATABASES_OPTION,
