@@ -251,7 +251,7 @@ Test(tui_keys, the_question_of_a_command_begins_with_its_warning)
         terminal, scratch_printf("import 127.0.0.1:%d --replace", node_port(source)), "Copy them?");
     terminal_resize(terminal, 40, 10);
     terminal_wait(terminal, SHOW_MS, "PgDn more");
-    terminal_wait(terminal, SHOW_MS, "Warning: Existing keys will be");
+    terminal_wait(terminal, SHOW_MS, "Warning: Existing keys and function");
     terminal_end(terminal);
 }
 
