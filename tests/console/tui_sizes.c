@@ -238,7 +238,7 @@ static void roll(struct terminal *terminal)
 static void copy_keys(struct terminal *terminal)
 {
     static int backups;
-    const char *warning = backups == 0 ? "Warning: Existing keys will be" : NULL;
+    const char *warning = backups == 0 ? "Warning: Existing keys and function" : NULL;
     const char *folder = scratch_printf("%s/%d", scratch_folder(), ++backups);
     run_command(terminal, scratch_printf("import %s --replace", node_address(single)),
         warning ? warning : "copy about 1 key", "1 key copied");
