@@ -257,8 +257,8 @@ static bool backup_look_at_replicas(struct backup *backup, const struct model *m
     return true;
 }
 
-/* A primary that couldn't be asked yet, for lack of connections on either side; or NULL. Its first
- * answer would look like a restart. */
+/* A primary that hasn't been polled yet, because it is at maxclients or slotctl is out of file
+ * descriptors; or NULL. Its run_id is unknown, so its first answer would look like a restart. */
 static const struct model_node *backup_find_unseen_primary(const struct model *model)
 {
     for (size_t i = 0; i < model->node_count; i++) {

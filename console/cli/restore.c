@@ -101,8 +101,9 @@ static void restore_print_plan(const struct restore *restore)
             ? "of them already exist; only those known to be unchanged will be overwritten"
             : "of them already exist and will be overwritten");
     if (restore->replace && !restore->is_continued && restore->functions.count > 0)
-        cli_print(cli, "  function libraries that overwrite those of the same name: %zu\n",
-            restore->functions.count);
+        cli_print(cli,
+            "  %zu function librar%s will be restored, replacing any with the same name\n",
+            restore->functions.count, restore->functions.count == 1 ? "y" : "ies");
     restore_print_age(restore);
     restore_print_missing_slots(restore);
     if (restore->modules[0] != '\0')

@@ -78,7 +78,7 @@ int restore_fail_duplicates(const struct restore *restore);
 /* Records for `slotctl resume` what is being written, and the command that continues the work. */
 json_t *restore_about(const struct restore *restore);
 /* With --replace, fails if another slotctl is running the same restore, or has finished it since the
- * last call. This one would start over, and undo what clients have written. Returns an exit code. */
+ * last call. This run would start over, and undo what clients have written. Returns an exit code. */
 int restore_check_other_run(struct restore *restore);
 /* Checks whether the same restore was interrupted earlier. Returns an exit code, which is a failure
  * if that restore can't be continued. */

@@ -313,7 +313,7 @@ static void findings_write_past(const char *text, char *past, size_t size)
 }
 
 /* Whether the finding may have ended only because it can no longer be checked. */
-static bool findings_is_beyond_check(
+static bool findings_is_unverifiable(
     const struct model *model, const struct finding *finding, const struct model_node *node)
 {
     if (model_node_is_lost(node) || !finding->row->compares_with_primary)
@@ -334,7 +334,7 @@ static void findings_log_over(struct model *model, const struct findings *before
         int node =
             node_id_is_set(&finding->node) ? model_find_id(model, &finding->node) : MODEL_NOBODY;
         if (finding->severity != FINDING_PROBLEM && !finding->explains && node != MODEL_NOBODY &&
-            findings_is_beyond_check(model, finding, model->nodes[node]))
+            findings_is_unverifiable(model, finding, model->nodes[node]))
             continue;
         char over[40], past[sizeof finding->logged_text];
         snprintf(over, sizeof over,

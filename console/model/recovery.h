@@ -62,7 +62,7 @@ struct recovery {
      * has: it isn't known to have restarted. */
     bool file_may_be_newer;
     bool is_incomplete;  /* `replica` has skipped, evicted or lost some of what it has received */
-    bool is_lagging;     /* `replica` is outdated, but not since a known time: compare offsets */
+    bool is_lagging;     /* only offsets can show whether the primary's file has more */
     bool has_saved_more; /* the primary was last seen with more writes, and had saved them all */
     enum recovery_disk disk;
     int64_t strays; /* recovery_count_strays() of `replica`, or RECOVERY_STRAYS_UNKNOWN */

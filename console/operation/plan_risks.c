@@ -153,7 +153,7 @@ static void plan_risks_note_types(
             "%s can't read %s: if these slots contain such a key, the move stops at it, and can't "
             "be finished or undone while the target rejects it",
             finding_node_name(model, to).text,
-            !lacks_types ? "vector sets, or the arrays of Redis 8.8"
+            !lacks_types ? "vector sets or Redis 8.8 arrays"
             : source->figures.idmp_used
                 ? "the source's newer data types, such as streams with idempotent IDs"
                 : "the source's hashes with field expiry");

@@ -41,7 +41,7 @@ static const struct {
     { "cluster-slot-migration-handoff-max-lag-bytes",
         "writes pause when the target has caught up" },
     { "cluster-slot-migration-write-pause-timeout",
-        "the time limit of the pause is not configurable" },
+        "the write pause of a slot migration has no configurable timeout" },
     { "crash-memcheck-enabled", "a crash leaves a core file if the system is configured for it" },
     { "dynamic-hz", "periodic tasks run ten times per second, or once per second while there is "
                     "nothing to do" },
@@ -55,7 +55,7 @@ static const struct {
     { "import-mode", "keys also expire and are evicted during an import" },
     { "io-threads-do-reads", "each worker thread reads from its own clients and writes to them" },
     { "jemalloc-bg-thread", "the allocator is configured with MALLOC_CONF" },
-    { "key-memory-histograms", "slotd keeps no histograms of memory usage per key" },
+    { "key-memory-histograms", "key memory histograms are not supported" },
     { "lazyfree-lazy-user-del", "large values are always freed in the background" },
     { "loading-process-events-interval-bytes",
         "other threads serve clients while the data is being loaded" },

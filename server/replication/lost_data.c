@@ -358,7 +358,7 @@ static bool lost_data_is_contained(struct bytes info, const struct lost_data_que
     if (lost_data_find_number(info, "\nunexpected_error_replies:") > 0)
         return false; /* as a replica, it has skipped other commands */
     if (lost_data_find_number(info, "\nevicted_keys_as_replica:") > 0)
-        return false;
+        return false; /* as a replica, it has evicted keys */
     int64_t earlier = lost_data_find_end(info, history->second_id);
     return lost_data_ends_by(question, lost_data_find_end(info, question->have->id)) ||
            lost_data_ends_by(question, lost_data_find_end(info, question->loaded_id)) ||
