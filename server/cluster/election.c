@@ -37,6 +37,9 @@
  * high offset because of writes that the shard has abandoned. It goes after any sibling that has
  * writes from after that failover, and announces a lower offset than that sibling.
  *
+ * A replica that has evicted keys, or accepted writes from clients, goes after a sibling with the
+ * same offset. It still goes before one that lacks writes, because those may be acknowledged.
+ *
  * After its own start, a replica knows no offsets of its siblings. It waits a little longer for one
  * that accepts connections, but not for one that is down: an empty primary would begin to serve.
  * It also waits for its primary or a sibling that is loading newer files with more keys.
@@ -112,12 +115,19 @@ static bool election_is_sibling(const struct cluster *cluster, const struct clus
                !cluster->host.replication(cluster->host.context).primary_lost_data);
 }
 
+/* One byte is less than any command, so it only decides between replicas with the same writes. */
+static uint64_t election_discount_offset(const struct cluster_replication *replication)
+{
+    return replication->offset - (replication->has_diverged && replication->offset > 1);
+}
+
 uint64_t election_get_offset(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
     const struct cluster_node *primary = cluster->myself->primary;
+    uint64_t offset = election_discount_offset(replication);
     if (!replication->has_missed_failover || primary == NULL)
-        return replication->offset;
+        return offset;
     uint64_t best = 0;
     for (size_t i = 0; i < cluster->nodes.count; i++) {
         const struct cluster_node *node = cluster->nodes.items[i];
@@ -125,7 +135,7 @@ uint64_t election_get_offset(
             link_is_up(node) && !node_has(node, NODE_FAIL | NODE_PFAIL | NODE_NO_FAILOVER))
             best = MAX(best, node->offset);
     }
-    return best > 1 ? MIN(replication->offset, best - 1) : replication->offset;
+    return best > 1 ? MIN(offset, best - 1) : offset;
 }
 
 /* Whether one replica goes before another. Equal ones would split the votes. */
@@ -744,7 +754,7 @@ void election_check(struct cluster *cluster)
     if (election_is_possible(cluster))
         replication = cluster->host.replication(cluster->host.context);
     uint64_t offset = election_get_offset(cluster, &replication);
-    election->has_lowered_offset = offset < replication.offset;
+    election->has_lowered_offset = offset < election_discount_offset(&replication);
     replication.offset = offset;
     election_note_loading_siblings(cluster);
     election->snapshot_offset = 0;

@@ -68,8 +68,6 @@ static struct journal *journal; /* set before any worker runs */
  * long it was before that. */
 static _Atomic int64_t over_since, over_total;
 
-static _Atomic uint64_t evicted_as_replica; /* any thread */
-
 static uint64_t evict_random(struct evictor *evictor)
 {
     if (!evictor->random)
@@ -110,16 +108,6 @@ bool evict_replica_lacks_memory(void)
     bool evicts =
         !config_is(CONFIG_REPLICA_IGNORE_MAXMEMORY) && config_number(CONFIG_MAXMEMORY_POLICY) != 0;
     return limit > 0 && (evicts || evict_excess() > limit / 20);
-}
-
-uint64_t evict_count_as_replica(void)
-{
-    return atomic_load(&evicted_as_replica);
-}
-
-void evict_note_full_sync(void)
-{
-    atomic_store(&evicted_as_replica, 0);
 }
 
 /* ---- Which keys ---- */
@@ -321,8 +309,7 @@ static void evict_announce(
     struct executor *executor, const struct candidate *candidate, struct bytes name)
 {
     if (condition_all() & CONDITION_REPLICA) {
-        journal_note_omission(journal);
-        atomic_fetch_add_explicit(&evicted_as_replica, 1, memory_order_relaxed);
+        journal_note_omission(journal, JOURNAL_OMITS_EVICTION);
     } else if (journal_is_active(journal)) {
         struct buffer effect = {};
         struct bytes verb =

@@ -37,11 +37,6 @@ bool evict_is_under_way(void);
  * limit. Any thread. */
 bool evict_replica_lacks_memory(void);
 
-/* How many keys this node has evicted as a replica since its last full synchronization. Its
- * replication offset doesn't show that they are missing. Both functions run in any thread. */
-uint64_t evict_count_as_replica(void);
-void evict_note_full_sync(void);
-
 /* Bytes of buffers for replicas and the AOF. They don't count toward maxmemory, because each
  * eviction makes them larger. Nor does the working memory of scripts: see memory_usage_exempt. */
 size_t evict_not_counted(void);

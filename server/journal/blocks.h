@@ -64,6 +64,7 @@ struct journal {
     struct journal_history history; /* mutex */
     _Atomic int64_t id_change;      /* see journal_take_id_change; set under the mutex */
     _Atomic uint64_t omissions;     /* see journal_note_omission; any thread */
+    _Atomic int64_t omitted_evictions, omitted_writes; /* see journal_divergence; any thread */
 
     /* See journal_substitutes.h. */
     bool keeps_substitutes;                                   /* mutex */

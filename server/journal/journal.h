@@ -112,8 +112,18 @@ void journal_backlog_stop(struct journal *journal);
 void journal_mark_gap(struct journal *journal);
 /* A replica's journal is its primary's stream, so it lacks what the replica changes itself: writes
  * of its own clients, and the keys that it evicts or expires. These changes are only counted. */
-void journal_note_omission(struct journal *journal);
-uint64_t journal_count_omissions(const struct journal *journal);
+enum journal_omission { JOURNAL_OMITS_EVICTION, JOURNAL_OMITS_WRITE, JOURNAL_OMITS_OTHER };
+void journal_note_omission(struct journal *journal, enum journal_omission kind);
+uint64_t journal_count_omissions(const struct journal *journal); /* of all kinds, since the start */
+/* The omissions by which the data differs from that of another node with the same offset. They
+ * belong to the data set: a replica's RDB files record them, and a load replaces them. A promoted
+ * replica keeps them, because they describe its copy of the previous stream. Any thread. */
+struct journal_divergence {
+    int64_t evictions, writes;
+};
+struct journal_divergence journal_divergence(const struct journal *journal);
+void journal_set_divergence(struct journal *journal, struct journal_divergence divergence);
+bool journal_has_diverged(const struct journal *journal);
 void journal_backlog_resize(struct journal *journal, size_t size); /* shrinks at once */
 struct journal_backlog journal_backlog(const struct journal *journal);
 

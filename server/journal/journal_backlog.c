@@ -181,9 +181,31 @@ void journal_mark_gap(struct journal *journal)
     journal_unlock(journal);
 }
 
-void journal_note_omission(struct journal *journal)
+void journal_note_omission(struct journal *journal, enum journal_omission kind)
 {
     atomic_fetch_add_explicit(&journal->omissions, 1, memory_order_relaxed);
+    if (kind == JOURNAL_OMITS_EVICTION)
+        atomic_fetch_add_explicit(&journal->omitted_evictions, 1, memory_order_relaxed);
+    else if (kind == JOURNAL_OMITS_WRITE)
+        atomic_fetch_add_explicit(&journal->omitted_writes, 1, memory_order_relaxed);
+}
+
+struct journal_divergence journal_divergence(const struct journal *journal)
+{
+    return (struct journal_divergence){ .evictions = atomic_load(&journal->omitted_evictions),
+        .writes = atomic_load(&journal->omitted_writes) };
+}
+
+void journal_set_divergence(struct journal *journal, struct journal_divergence divergence)
+{
+    atomic_store(&journal->omitted_evictions, divergence.evictions);
+    atomic_store(&journal->omitted_writes, divergence.writes);
+}
+
+bool journal_has_diverged(const struct journal *journal)
+{
+    struct journal_divergence divergence = journal_divergence(journal);
+    return divergence.evictions != 0 || divergence.writes != 0;
 }
 
 uint64_t journal_count_omissions(const struct journal *journal)

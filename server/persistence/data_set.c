@@ -90,6 +90,7 @@ static struct {
     bool names_shard, has_offset;
     struct node_id provisional, origin;
     struct data_set_stream stream;
+    struct journal_divergence divergence;
     int64_t offset, contact_ms, flushed_ms, created;
 } last_file;
 
@@ -325,6 +326,7 @@ static void data_set_note_origin(int64_t more, int64_t base_ms, int64_t modified
     atomic_store(&current_ms, was_cut_off ? last_file.contact_ms : modified_ms);
     atomic_store(&flushed_ms, last_file.flushed_ms);
     data_set_set_provisional(&last_file.provisional, last_file.origin);
+    journal_set_divergence(journal, last_file.divergence);
     data_set_set_synced_offset(data_set_is_of_my_shard(base_ms) ? last_file.offset + more : -1);
 }
 
@@ -388,6 +390,10 @@ static void data_set_note_aux(void *context, struct bytes name, struct bytes val
         number_parse(value, &last_file.flushed_ms);
     } else if (bytes_is(name, "slotd-origin")) {
         node_id_parse(value, &last_file.origin);
+    } else if (bytes_is(name, "slotd-evictions") && number_parse(value, &number) && number > 0) {
+        last_file.divergence.evictions = number;
+    } else if (bytes_is(name, "slotd-writes") && number_parse(value, &number) && number > 0) {
+        last_file.divergence.writes = number;
     }
 }
 

@@ -508,6 +508,11 @@ static void persistence_fill_preamble(void *context, struct rdb_preamble *preamb
     preamble->flushed_ms = persistence_find_flushed_ms();
     preamble->repl_database = stream_database();
     preamble->is_own_position = preamble->repl_id && !data_set_is_foreign();
+    if (condition_all() & CONDITION_REPLICA) { /* a primary's data is complete by definition */
+        struct journal_divergence divergence = journal_divergence(journal);
+        preamble->own_evictions = divergence.evictions;
+        preamble->own_writes = divergence.writes;
+    }
     file_shard_begin_snapshot(preamble);
     preamble->migrations = data_set_describe_migrations();
     struct memory_usage usage;

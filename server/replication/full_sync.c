@@ -9,7 +9,6 @@
 #include "common/path.h"
 #include "common/rdb_read.h"
 #include "server/config/config.h"
-#include "server/dispatch/evict.h"
 #include "server/persistence/aof_switch.h"
 #include "server/persistence/data_set.h"
 #include "server/persistence/origin.h"
@@ -241,7 +240,6 @@ static bool full_sync_load(struct journal *journal, const struct stream_position
     if (!persistence_load_rdb(path, error))
         return false;
     failed_id[0] = '\0';
-    evict_note_full_sync();
     journal_backlog_start(journal);
     journal_restart(journal, position->id, position->offset);
     data_set_set_contact_ms(0);

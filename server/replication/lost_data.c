@@ -357,8 +357,9 @@ static bool lost_data_is_contained(struct bytes info, const struct lost_data_que
         return false; /* it has skipped the JSON commands in the stream */
     if (lost_data_find_number(info, "\nunexpected_error_replies:") > 0)
         return false; /* as a replica, it has skipped other commands */
-    if (lost_data_find_number(info, "\nevicted_keys_as_replica:") > 0)
-        return false; /* as a replica, it has evicted keys */
+    if (lost_data_find_number(info, "\nevicted_keys_as_replica:") > 0 ||
+        lost_data_find_number(info, "\nclient_writes_as_replica:") > 0)
+        return false; /* as a replica, it may have removed keys */
     int64_t earlier = lost_data_find_end(info, history->second_id);
     return lost_data_ends_by(question, lost_data_find_end(info, question->have->id)) ||
            lost_data_ends_by(question, lost_data_find_end(info, question->loaded_id)) ||
@@ -429,7 +430,7 @@ static enum lack lost_data_find_lack(struct bytes info, const struct lost_data_q
 static bool lost_data_can_replace(const struct lost_data_question *question,
     const struct lost_data_processes *processes, const struct lost_data_answer *answer)
 {
-    if (question->has_own_changes && answer->keys > 0 && !answer->started_empty &&
+    if (question->has_diverged && answer->keys > 0 && !answer->started_empty &&
         !answer->has_other_origin)
         return false; /* the primary may have the last copy of keys that were removed here */
     if (!processes->followed[0] && !answer->predates_election &&

@@ -21,11 +21,11 @@ struct lost_data_question {
     int64_t written_offset; /* at which the last write from the stream ended; 0: there was none */
     /* Up to here the data came from a file or from clients, so any byte may be the last write. */
     int64_t unseen_offset;
-    int64_t current_ms;   /* when this node is last known to have had all data, in Unix ms */
-    int64_t closed_ms;    /* when its last stream ended, in Unix ms; 0: it had none, or timed out */
-    bool was_loading;     /* the primary was still loading its data a moment ago */
-    bool has_own_changes; /* as a replica, it has evicted keys, or accepted writes */
-    bool is_elected;      /* the primary was elected, so it need not have all of this data */
+    int64_t current_ms; /* when this node is last known to have had all data, in Unix ms */
+    int64_t closed_ms;  /* when its last stream ended, in Unix ms; 0: it had none, or timed out */
+    bool was_loading;   /* the primary was still loading its data a moment ago */
+    bool has_diverged;  /* see journal_divergence */
+    bool is_elected;    /* the primary was elected, so it need not have all of this data */
     /* The highest offset of a sibling that would lose an election against this node. 0: there is
      * none; INT64_MAX: a replica has announced no offset, as while it starts. */
     int64_t sibling_offset;

@@ -5,7 +5,6 @@
 #include "server/cluster/bus_thread.h"
 #include "server/cluster/current_view.h"
 #include "server/config/config.h"
-#include "server/dispatch/evict.h"
 #include "server/persistence/data_set.h"
 #include "server/persistence/persistence.h"
 #include "server/persistence/rdb_save.h"
@@ -331,9 +330,7 @@ struct lost_data_question primary_check_make_question(struct primary_link *link,
         .current_ms = primary_check_current_ms(link),
         .closed_ms = link->closed_ms,
         .was_loading = link->loading_ms && clock_monotonic_ms() - link->loading_ms < JUST_NOW_MS,
-        .has_own_changes =
-            evict_count_as_replica() > 0 ||
-            (!config_is(CONFIG_REPLICA_READ_ONLY) && journal_count_omissions(journal) > 0),
+        .has_diverged = journal_has_diverged(journal),
         .sibling_offset =
             primary_check_find_sibling_offset(&link->target.node, journal_offset(journal)),
         .is_elected = link->target.data == PRIMARY_DATA_ELECTED && !link->has_followed };

@@ -154,6 +154,7 @@ struct cluster_replication replication_for_cluster(void)
         .has_data =
             status.has_data && (status.is_replica || !replication_awaits_role_without_data()),
         .has_missed_failover = link.succession == PRIMARY_LINK_ELECTED,
+        .has_diverged = status.is_replica && journal_has_diverged(journal),
         /* A copy of a primary that has restarted empty is not newer than any other data. */
         .write_epoch = status.has_data && !node_id_is_set(&provisional) ? link.write_epoch : 0,
         .snapshot_offset = replication_find_snapshot_offset(),

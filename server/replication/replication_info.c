@@ -1,7 +1,6 @@
 #include "server/replication/replication_info.h"
 
 #include "server/config/config.h"
-#include "server/dispatch/evict.h"
 #include "server/persistence/rdb_copy.h"
 #include "server/replication/dual_channel.h"
 #include "server/replication/failover.h"
@@ -146,9 +145,11 @@ static void replication_info_add_replication(struct buffer *out)
     replication_info_add_replicas(out);
     rdb_copy_add_info(out);
     buffer_printf(out, "promotions:%u\r\n", role_count_promotions());
-    uint64_t evicted = evict_count_as_replica();
-    if (evicted > 0)
-        buffer_printf(out, "evicted_keys_as_replica:%llu\r\n", (unsigned long long)evicted);
+    struct journal_divergence divergence = journal_divergence(journal);
+    if (divergence.evictions > 0)
+        buffer_printf(out, "evicted_keys_as_replica:%lld\r\n", (long long)divergence.evictions);
+    if (divergence.writes > 0)
+        buffer_printf(out, "client_writes_as_replica:%lld\r\n", (long long)divergence.writes);
     struct role_takeover takeover = role_last_takeover();
     if (takeover.discarded_changes > 0)
         buffer_printf(out, "takeover_discarded_changes:%lld\r\ntakeover_ms_ago:%lld\r\n",

@@ -31,11 +31,11 @@ static bool call_has_journal(const struct call *call)
 }
 
 /* For a change that a client has made, if this is a writable replica. */
-static inline void call_note_omission(const struct call *call)
+static inline void call_note_omission(const struct call *call, enum journal_omission kind)
 {
     if (condition_all() & CONDITION_REPLICA &&
         !(call->session->flags & (SESSION_PRIMARY | SESSION_LOADER)))
-        journal_note_omission(call->executor->journal);
+        journal_note_omission(call->executor->journal, kind);
 }
 
 static bool call_is_journaled(const struct call *call)
@@ -122,7 +122,7 @@ void call_side_effect(struct call *call, const struct bytes *argv, int argc)
     if (call_has_journal(call))
         call_add_effect(call, argv, argc, 0);
     else
-        call_note_omission(call);
+        call_note_omission(call, JOURNAL_OMITS_OTHER);
 }
 
 void call_effect(struct call *call, const struct bytes *argv, int argc)
@@ -149,7 +149,9 @@ void call_journal(struct call *call)
     struct executor *executor = call->executor;
     if (call->changed) {
         counter_add(&executor->counters.changes, call->change_count > 0 ? call->change_count : 1);
-        call_note_omission(call);
+        /* PFCOUNT isn't a write command: it only changes a cached value. */
+        call_note_omission(call,
+            call->entry->command->flags & CMD_WRITE ? JOURNAL_OMITS_WRITE : JOURNAL_OMITS_OTHER);
     }
     bool itself = call->changed && !call->effects_replaced && !call->no_effect;
     if (itself)

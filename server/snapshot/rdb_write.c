@@ -215,6 +215,10 @@ void rdb_write_preamble(struct rdb_writer *writer, const struct rdb_preamble *pr
         rdb_write_aux_number(writer, "slotd-contact", preamble->contact_ms);
     if (preamble->flushed_ms > 0)
         rdb_write_aux_number(writer, "slotd-flushed", preamble->flushed_ms);
+    if (preamble->own_evictions > 0)
+        rdb_write_aux_number(writer, "slotd-evictions", preamble->own_evictions);
+    if (preamble->own_writes > 0)
+        rdb_write_aux_number(writer, "slotd-writes", preamble->own_writes);
     if (preamble->shard)
         rdb_write_aux(writer, "slotd-shard", bytes_of(preamble->shard));
     if (preamble->provisional)

@@ -70,6 +70,8 @@ struct rdb_preamble {
     bool keeps_offset;    /* repl_offset is written even without repl_id */
     int64_t contact_ms;   /* a disconnected replica: when it last had all data, in Unix ms; or 0 */
     int64_t flushed_ms;   /* field slotd-flushed (persistence/data_set.h); 0: none */
+    /* Fields slotd-evictions and slotd-writes: see journal_divergence; 0: none. */
+    int64_t own_evictions, own_writes;
     /* Field slotd-shard: the ID of the shard whose complete data this is; "": none, as on a replica
      * before its first full sync is complete; NULL: not in a cluster, no field. */
     const char *shard;

@@ -37,7 +37,7 @@ Test(last_copy_replica, only_evictions_since_the_last_full_sync_count_against_a_
     node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
     wait_until(20000, node_in_sync(replica, primary));
     node_expect(replica, "2", "PFCOUNT log");
-    cr_expect_null(strstr(node_text(replica, "INFO replication"), "evicted_keys_as_replica"));
+    cr_expect_null(strstr(node_text(replica, "INFO replication"), "_as_replica"));
 
     node_expect(replica, "OK", "CONFIG SET maxmemory 1");
     wait_until(20000, strstr(node_text(replica, "INFO replication"), "evicted_keys_as_replica:1"));
@@ -46,7 +46,64 @@ Test(last_copy_replica, only_evictions_since_the_last_full_sync_count_against_a_
     node_expect(other, "OK", "SET key value");
     node_expect(replica, "OK", "REPLICAOF 127.0.0.1 %d", node_port(other));
     wait_until(20000, node_in_sync(replica, other));
-    cr_expect_null(strstr(node_text(replica, "INFO replication"), "evicted_keys_as_replica"));
+    cr_expect_null(strstr(node_text(replica, "INFO replication"), "_as_replica"));
+}
+
+static void evict_all_keys(struct node *replica)
+{
+    node_expect(replica, "OK",
+        "CONFIG SET replica-ignore-maxmemory no maxmemory-policy allkeys-random maxmemory 1");
+    wait_until(20000, node_integer(replica, "DBSIZE") == 0);
+    node_expect(replica, "OK", "CONFIG SET maxmemory 0 replica-ignore-maxmemory yes");
+}
+
+/* With equal offsets, the replica with the lower ID would win. */
+Test(last_copy_replica, complete_replica_wins_against_one_that_has_evicted_keys)
+{
+    struct cluster *cluster = cluster_start(3, 0, "repl-ping-replica-period 50\n");
+    struct node *primary = cluster->nodes[0], *replicas[2];
+    cluster_fill(cluster, "k", KEYS);
+    for (int i = 0; i < 2; i++) {
+        replicas[i] = cluster_add_node(cluster, NULL);
+        cluster_meet_node(cluster, replicas[i]);
+        node_expect(replicas[i], "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    }
+    cluster_wait_ok(cluster, 20000);
+    node_expect(primary, "OK", "SET {b}last 1");
+    wait_until(20000, node_in_sync(replicas[0], primary) && node_in_sync(replicas[1], primary));
+    int lower = strcmp(node_id(replicas[0]), node_id(replicas[1])) > 0;
+    evict_all_keys(replicas[lower]);
+    node_kill(primary);
+    wait_until(20000, node_has_role(replicas[0], "master") || node_has_role(replicas[1], "master"));
+    cr_expect(node_has_role(replicas[!lower], "master"));
+}
+
+Test(last_copy_replica, keys_that_a_promoted_replica_had_deleted_are_saved_even_after_its_restart)
+{
+    struct node *primary = node_start("repl-diskless-sync-delay 0\n");
+    struct node *replica = node_start_replica(
+        primary, "replica-read-only no\nsave 3600 1\nrepl-diskless-sync-delay 0\n");
+    struct node *sibling = node_start_replica(primary, "");
+    node_expect(primary, "OK", "MSET kept 1 deleted 1");
+    wait_until(20000, node_in_sync(replica, primary) && node_in_sync(sibling, primary));
+    node_expect(replica, "1", "DEL deleted");
+    node_stop(replica);
+    node_restart(replica);
+    wait_until(20000, node_in_sync(replica, primary));
+    cr_expect_eq(node_info_number(replica, "client_writes_as_replica"), 1);
+
+    node_kill(primary);
+    node_expect(replica, "OK", "REPLICAOF NO ONE");
+    node_expect(sibling, "OK", "REPLICAOF 127.0.0.1 %d", node_port(replica));
+    node_expect(replica, "OK", "SET new 1");
+    wait_until(20000, node_in_sync(sibling, replica));
+    cr_expect_eq(count_copies(sibling), 1);
+    node_expect(sibling, "0", "EXISTS deleted");
+    cr_expect_null(strstr(node_text(sibling, "INFO replication"), "_as_replica"));
+
+    node_expect(replica, "OK", "FAILOVER");
+    wait_until(20000, node_has_role(sibling, "master") && node_in_sync(replica, sibling));
+    cr_expect_null(strstr(node_text(replica, "INFO replication"), "_as_replica"));
 }
 
 /* Both have offset 0 while the replica is loading. */

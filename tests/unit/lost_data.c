@@ -83,7 +83,7 @@ Test(lost_data, replica_that_has_evicted_keys_replaces_only_an_empty_primary)
     static const char older[] = "master_replid2:" STREAM "\r\nsecond_repl_offset:1000\r\n"
                                 "rdb_last_load_keys_loaded:2\r\ndb0:keys=2,expires=0";
     cr_expect_eq(judge(older), LOST_DATA_SOME);
-    question.has_own_changes = true;
+    question.has_diverged = true;
     cr_expect_eq(judge(older), LOST_DATA_LATE);
     cr_expect_eq(judge("second_repl_offset:-1"), LOST_DATA_SOME, "an empty one is replaced");
 }
