@@ -74,11 +74,14 @@ int rolling_to_check_types(struct cli *cli, struct cli_node *node)
 {
     struct bytes info, number;
     char version[MODEL_VERSION_MAX] = "";
-    if (!ASK(cli, node, BYTES("INFO"), BYTES("server")) || !reply_text(node->reply, &info))
+    if (!ASK(cli, node, BYTES("INFO")) || !reply_text(node->reply, &info))
         return rolling_to_fail_asking(cli, node, "INFO");
     if (reply_field(info, "redis_version", &number))
         snprintf(version, sizeof version, "%.*s", BYTES_SHOWN(number, sizeof version - 1));
-    int code = rolling_to_check_type(cli, node, "vectorset", "vector sets");
+    static const char module[] = "\nmodule:name=vectorset,";
+    int code = memmem(info.data, info.len, module, strlen(module)) != NULL
+                   ? rolling_to_check_type(cli, node, "vectorset", "vector sets")
+                   : CLI_DONE;
     return code == CLI_DONE && strverscmp(version, "8.8") >= 0
                ? rolling_to_check_type(cli, node, "array", "arrays")
                : code;
@@ -88,24 +91,21 @@ int rolling_to_check_types(struct cli *cli, struct cli_node *node)
 static int rolling_to_check_modules(struct cli *cli, struct cli_node *node, bool primary)
 {
     struct bytes info, name;
-    bool vector_sets = false;
     if (!ASK(cli, node, BYTES("INFO"), BYTES("modules")) || !reply_text(node->reply, &info))
         return rolling_to_fail_asking(cli, node, "INFO");
     while (rolling_to_next_name(&info, "\nmodule:name=", &name))
-        if (bytes_is(name, "vectorset"))
-            vector_sets = true;
-        else if (bytes_is(name, "ReJSON") || bytes_is(name, "json"))
+        if (bytes_is(name, "ReJSON") || bytes_is(name, "json"))
             return cli_fail(cli, CLI_PROBLEM,
                 "%s has loaded the module %.*s. slotd has JSON built in, but some commands behave "
                 "differently, so a replica could differ from its primary. Copy the data to a new "
                 "cluster instead: slotctl import --follow",
                 node->name, BYTES_SHOWN(name, 60));
-        else if (!bytes_is(name, "lua"))
+        else if (!bytes_is(name, "lua") && !bytes_is(name, "vectorset"))
             return cli_fail(cli, CLI_PROBLEM,
                 "%s has loaded the module %.*s, and slotd supports neither modules nor their data. "
                 "If you don't use the module, remove it from all nodes first",
                 node->name, BYTES_SHOWN(name, 60));
-    return vector_sets && primary ? rolling_to_check_types(cli, node) : CLI_DONE;
+    return primary ? rolling_to_check_types(cli, node) : CLI_DONE;
 }
 
 /* The command is missing in old versions, or has been renamed. */
