@@ -306,6 +306,11 @@ static int restore_report_problems(struct restore *restore, const struct cli_key
     int code = cli_replicas_report(cli);
     if (restore->refusal.text[0] != '\0')
         code = cli_add_problem(cli, "%s", restore->refusal.text);
+    if (restore->other_version.text[0] != '\0') {
+        if (code == CLI_DONE)
+            operation_file_undone(cli->file); /* a rerun would choose the same version */
+        code = cli_add_problem(cli, "%s", restore->other_version.text);
+    }
     if (restore->left_out)
         code = cli_add_problem(cli,
             "the keys or functions that were refused or skipped may still have their old values\n"
@@ -489,7 +494,7 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
              !restore_check_owners(cli->model, &error))
         code = cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     else
-        code = restore_do(restore);
+        code = restore_claim_run(restore, restore_do);
     cli_functions_free(&restore->functions);
     json_decref(restore->note);
     buffer_free(&restore->damage);

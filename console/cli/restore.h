@@ -33,11 +33,12 @@ struct restore {
     int64_t duplicates;            /* keys that are in several files */
     struct cli_keys there;         /* keys that the cluster already has */
     struct cli_functions functions;
-    struct error refusal; /* names the libraries that were refused; empty: none */
-    char modules[200];    /* that have data outside of keys, which can't be restored */
-    struct buffer damage; /* a line for each damaged file */
-    bool has_aof;         /* one of those is an append-only file, or a part of one */
-    uint64_t checksum;    /* of all files */
+    struct error refusal;       /* names the libraries that were refused; empty: none */
+    struct error other_version; /* names a library that differs between the files; empty: none */
+    char modules[200];          /* that have data outside of keys, which can't be restored */
+    struct buffer damage;       /* a line for each damaged file */
+    bool has_aof;               /* one of those is an append-only file, or a part of one */
+    uint64_t checksum;          /* of all files */
 
     int64_t position; /* keys read for writing so far, including unwanted ones */
     /* The progress of an interrupted restore with --replace: it had written all keys up to
@@ -73,8 +74,16 @@ void restore_find_duplicates(struct restore *restore);
 /* Fails the command, and names the files that have keys in common. */
 int restore_fail_duplicates(const struct restore *restore);
 
+/* --- restore_claim.c --- */
+
+/* Calls `run`, unless another slotctl is planning or running the same restore with --replace. Needs
+ * CLIENT SETNAME and CLIENT LIST to notice that. Returns an exit code. */
+int restore_claim_run(struct restore *restore, int (*run)(struct restore *restore));
+
 /* --- restore_interrupted.c --- */
 
+/* Appends the command that continues this one, and a NUL. */
+void restore_write_command(const struct restore *restore, bool accepts_loss, struct buffer *line);
 /* Records for `slotctl resume` what is being written, and the command that continues the work. */
 json_t *restore_about(const struct restore *restore);
 /* With --replace, fails if another slotctl is running the same restore, or has finished it since the

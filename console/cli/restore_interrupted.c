@@ -21,9 +21,7 @@ enum { GROUP = 1000 }; /* keys between checkpoints in the file */
 static const char restore_missing_rule[] =
     "all missing keys are restored, even if clients have deleted them since";
 
-/* The command that continues this one. */
-static void restore_write_command(
-    const struct restore *restore, bool accepts_loss, struct buffer *line)
+void restore_write_command(const struct restore *restore, bool accepts_loss, struct buffer *line)
 {
     buffer_append_text(line, "restore ");
     words_quote(line, bytes_of(restore->path));

@@ -599,3 +599,18 @@ Test(console_backup, a_directory_that_cannot_be_examined_is_not_used, CASE_TEST)
         cr_expect(code != 0 && slotctl_printed(cases[i].error), "%s", slotctl_output);
     }
 }
+
+Test(console_backup, restore_fails_if_it_leaves_out_a_version_of_a_library, VARIANT_TEST)
+{
+    struct cluster *cluster = cluster_start(2, 0, "%s", at_once);
+    struct node *target = node_start_owner("");
+    for (int i = 0; i < 2; i++)
+        node_expect(
+            cluster->nodes[i], "mylib", "FUNCTION LOAD %s", scratch_printf("%s -- %d", library, i));
+    cr_assert_eq(slotctl("-p %d backup %s", cluster_first_port(cluster), scratch_path("b")), 0,
+        "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes restore %s", node_port(target), scratch_path("b")), 1, "%s",
+        slotctl_output);
+    cr_expect(slotctl_printed("different versions of the function library"), "%s", slotctl_output);
+    cr_expect_eq(node_info_number(target, "number_of_libraries"), 1);
+}

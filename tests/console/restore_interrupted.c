@@ -380,7 +380,30 @@ Test(
     cr_expect(slotctl_printed("continuing an interrupted restore"), "%s", slotctl_output);
 }
 
-/* Neither may start from the beginning, or leave its progress behind for `resume`. */
+Test(console_restore_interrupted, same_restore_is_refused_while_another_slotctl_plans_it)
+{
+    struct node *node = node_start_owner("");
+    const char *command =
+        scratch_printf("-p %d restore %s --replace", node_port(node), scratch_path("b"));
+    node_expect(node, "OK", "SET key saved");
+    cr_assert_eq(
+        slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0, "%s", slotctl_output);
+    node_expect(node, "OK", "SET key newer");
+    struct terminal *terminal = terminal_start(200, 24, "", "%s %s", console_path(), command);
+    terminal_wait(terminal, 30000, "Restore them?");
+    cr_expect_eq(slotctl("--yes %s", command), 1, "%s", slotctl_output);
+    cr_expect(
+        slotctl_printed("waiting for confirmation, in another slotctl"), "%s", slotctl_output);
+    node_expect(node, "newer", "GET key");
+    cr_expect_eq(slotctl("--yes %s --match other", command), 0, "%s", slotctl_output);
+    terminal_press(terminal, "n Enter");
+    terminal_end(terminal);
+    cr_expect_eq(slotctl("--yes %s", command), 0, "%s", slotctl_output);
+    node_expect(node, "saved", "GET key");
+}
+
+/* Neither may start from the beginning, or leave its progress behind for `resume`. Without client
+ * names, only the operation's file shows the other run. */
 Test(console_restore_interrupted, only_one_slotctl_continues_a_restore, VARIANT_TEST)
 {
     struct node *node = node_start_owner("%s", at_once), *other = node_start_owner("");
@@ -393,6 +416,7 @@ Test(console_restore_interrupted, only_one_slotctl_continues_a_restore, VARIANT_
     kill_after_some_keys(node, restore);
     cr_expect_eq(slotctl("-p %d --yes %s", node_port(other), command), 0, "%s", slotctl_output);
 
+    node_expect(node, "OK", "ACL SETUSER default -client|setname");
     struct terminal *terminal =
         terminal_start(200, 24, "", "%s -p %d %s", console_path(), node_port(node), command);
     terminal_wait(terminal, 30000, "Restore them?");
