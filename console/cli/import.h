@@ -72,7 +72,7 @@ struct import {
     size_t waiting;       /* for answers */
     bool old;             /* the source has no PEXPIRETIME: it is old, or has disabled it */
     bool no_transactions; /* the source has refused one */
-    int64_t clock;        /* of such a source, before it was asked for a group; ms since 1970 */
+    int64_t clock;        /* of such a source, just before the last key was read; ms since 1970 */
     struct cli_functions functions;
     struct error refusal;   /* names the libraries that were refused; empty: none */
     struct error uncopied;  /* why `functions` lacks some of the source's; empty: it doesn't */

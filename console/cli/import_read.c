@@ -61,6 +61,13 @@ static void import_set_expiry(struct import_key *key, int64_t ttl)
     key->read = true;
 }
 
+static void import_on_time(void *context, struct client_answer *answer)
+{
+    struct import_key *key = context;
+    if (import_take_answer(key, answer, false) && !reply_time(answer->reply, &key->import->clock))
+        import_keep_failure(key->import, "the source's reply to TIME is invalid");
+}
+
 static void import_on_queued(void *context, struct client_answer *answer)
 {
     import_take_answer(context, answer, true);
@@ -147,6 +154,8 @@ static void import_send_read(struct client_node *node, struct import_key *key)
 {
     struct bytes expiry = import_expiry_command(key->import);
     key->redirected = false;
+    if (key->import->old) /* for each key, because the source may stall between two of them */
+        import_send(node, key, BYTES("TIME"), 1, import_on_time);
     import_send_asking(node, key);
     if (key->import->no_transactions) {
         import_send(node, key, expiry, 2, import_on_first_expiry);
@@ -198,15 +207,6 @@ static void import_read_again(struct import *import, struct import_key *key)
     }
 }
 
-/* Reads the clock of an old source. */
-static void import_read_clock(struct import *import)
-{
-    struct bytes argv[] = { BYTES("TIME") };
-    redisReply *reply = import_ask(import, argv, 1);
-    reply_time(reply, &import->clock);
-    freeReplyObject(reply);
-}
-
 static void import_on_size(void *context, struct client_answer *answer)
 {
     struct import_key *key = context;
@@ -236,8 +236,6 @@ void import_read_sizes(struct import *import, size_t count)
 
 void import_read_values(struct import *import, struct import_key *keys, size_t count)
 {
-    if (import->old)
-        import_read_clock(import);
     for (size_t i = 0; i < count; i++)
         import_send_read(import->source, &keys[i]);
     client_run_until(import->client, import_has_answers, import, -1);

@@ -675,6 +675,26 @@ Test(console_nodes, import_does_not_make_a_key_with_pttl_0_permanent, VARIANT_TE
     cr_expect(ttl > 0 && ttl <= 1000000);
 }
 
+/* DUMP of the large values takes a while, and the time to live of the others keeps falling. */
+Test(console_nodes, import_from_a_slow_source_without_pexpiretime_keeps_the_expiry, CASE_TEST)
+{
+    enum { COUNT = 40, SLACK_MS = 50 };
+    const long long expiry = 4102444800000;
+    struct node *old = node_start_program("redis-server", "rename-command PEXPIRETIME \"\"\n");
+    struct node *node = node_start_owner("");
+    for (int i = 0; i < COUNT; i++) {
+        node_expect(old, "OK", "SET k%d x PXAT %lld", i, expiry);
+        node_text(old, "SETRANGE k%d 4000000 x", i);
+    }
+    node_expect(old, "OK", "ACL SETUSER default -memory"); /* so that all keys are in one group */
+    cr_assert_eq(slotctl("-p %d --yes import %s", node_port(node), node_address(old)), 0, "%s",
+        slotctl_output);
+    int early = 0;
+    for (int i = 0; i < COUNT; i++)
+        early += node_integer(node, "PEXPIRETIME k%d", i) < expiry - SLACK_MS;
+    cr_expect_lt(early, COUNT / 8); /* the source may be preempted between TIME and PTTL */
+}
+
 Test(console_nodes, import_copies_functions_from_a_source_without_pexpiretime, CASE_TEST)
 {
     struct node *old = node_start_program("redis-server", "rename-command PEXPIRETIME \"\"\n");
