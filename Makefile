@@ -250,7 +250,7 @@ fault: $(FAULT_BIN) ## run tests with full disks, damaged files, kill -9 and hos
 # Most of the time the tests wait, so they all run at once.
 FAULT_ROUNDS ?= 10
 .PHONY: faults
-faults: $(OUT)/slotd $(OUT_release)/tests/fault/guarantees ## print which faults lose acknowledged writes, beside redis-server; FAULT_ROUNDS=N: faults of each kind
+faults: all $(OUT_release)/tests/fault/guarantees ## print which faults lose acknowledged writes, beside redis-server; FAULT_ROUNDS=N: faults of each kind
 	FAULT_ROUNDS=$(FAULT_ROUNDS) $(OUT_release)/tests/fault/guarantees -j9
 
 .PHONY: interop

@@ -48,7 +48,7 @@ static const struct at_once others[] = {
     { "slotctl and redis-cli",
         { "slotctl reshard --to $B --range 0-199 --yes",
             "redis-cli --cluster reshard 127.0.0.1:$A --cluster-from $B_ID --cluster-to $C_ID "
-            "--cluster-slots 200 --cluster-yes | grep -v Moving" },
+            "--cluster-slots 200 --cluster-yes" },
         true },
     { "a reshard and a failover of its source",
         { "slotctl reshard --to $B --range 0-199 --yes",
@@ -77,9 +77,9 @@ static const char *const kinds[][2] = {
     { "slotctl fix --yes", "slotctl fix --yes" }, /* see open_last_slot */
     /* Two of these that cross lose keys of Redis and Valkey, without slotctl. */
     { "redis-cli --cluster reshard 127.0.0.1:$A --cluster-from $B_ID --cluster-to $C_ID "
-      "--cluster-slots 200 --cluster-yes | grep -v Moving",
+      "--cluster-slots 200 --cluster-yes",
         "redis-cli --cluster reshard 127.0.0.1:$A --cluster-from $C_ID --cluster-to $A_ID "
-        "--cluster-slots 200 --cluster-yes | grep -v Moving" },
+        "--cluster-slots 200 --cluster-yes" },
 };
 
 /* wait_for_moves returns when slots begin to arrive at B, or the first command has ended. */
@@ -110,7 +110,8 @@ static void run_at_once(struct cluster *cluster, const struct at_once *test, int
     setenv("A_ID", node_id(cluster->nodes[0]), 1);
     setenv("B_ID", node_id(cluster->nodes[1]), 1);
     setenv("C_ID", node_id(cluster->nodes[2]), 1);
-    cr_expect_eq(shell_run(LIMIT_MS, &slotctl_output, "%s wait; cat at_once.*", line), 0);
+    cr_expect_eq(
+        shell_run(LIMIT_MS, &slotctl_output, "%s wait; grep -hv Moving at_once.*", line), 0);
     const char *report = slotctl_output;
     if (test->may_refuse) {
         cr_expect_null(strstr(report, "are lost"), "%s: %s", test->name, report);

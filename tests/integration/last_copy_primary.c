@@ -994,17 +994,20 @@ Test(last_copy_primary, restarted_primary_changes_no_slot_while_it_waits_for_its
     node_resume(replica);
 }
 
-/* There is nothing to keep, whichever node is the primary then. */
+/* The keys are in the files of both nodes, and the replica misses the flush. */
 Test(last_copy_primary, flushed_primary_stays_empty_after_a_restart)
 {
-    struct cluster *cluster = cluster_start(3, 1, "%s", long_timeout);
+    struct cluster *cluster = cluster_start(3, 1, "%ssave 3600 1\n", long_timeout);
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[3];
     cluster_fill(cluster, "k", KEYS);
-    wait_until(20000, node_in_sync(replica, primary));
+    disconnect_replica(replica, primary);
+    node_expect(primary, "OK", "SAVE");
+    node_expect(replica, "OK", "SAVE");
     node_expect(primary, "OK", "FLUSHALL");
-    wait_until(20000, node_in_sync(replica, primary));
     node_kill(primary);
     node_restart(primary);
+    node_expect(replica, "OK", "CONFIG SET masteruser %s masterauth %s", "", "");
+    wait_until(30000, node_in_sync(replica, primary) || node_has_role(replica, "master"));
     cluster_wait_ok(cluster, 30000);
     cr_expect_eq(node_integer(primary, "DBSIZE"), 0);
     cr_expect_eq(node_integer(replica, "DBSIZE"), 0);

@@ -127,12 +127,14 @@ Test(last_copy_replica, wait_does_not_count_a_replica_without_data, CASE_TEST)
     struct node *primary = node_start("%s", long_timeout);
     for (int i = 0; i < KEYS; i++)
         node_expect(primary, "OK", "SET k%d 1", i);
-    struct node *empty = node_start("key-load-delay 1000000\n");
+    struct node *empty = node_start("key-load-delay 1000000\nappendonly yes\n");
     node_expect(empty, "OK", "REPLICAOF 127.0.0.1 %d", node_port(primary));
     wait_until(20000, node_log_has(primary, "Sent the snapshot"));
     node_expect(primary, "0", "WAIT 1 200");
+    node_expect(primary, "[0, 0]", "WAITAOF 0 1 200");
     node_expect(empty, "OK", "CONFIG SET key-load-delay 0");
     node_expect(primary, "1", "WAIT 1 20000");
+    node_expect(primary, "[0, 1]", "WAITAOF 0 1 20000");
 }
 
 Test(last_copy_replica, shutdown_does_not_hand_over_to_a_replica_without_data, LONG_TEST)
