@@ -80,7 +80,9 @@ struct cluster_replication {
     /* A replica: it has had no stream since its primary was elected. It may have writes that this
      * primary never received, and then its offset belongs to another history. */
     bool has_missed_failover;
-    bool has_diverged; /* a replica: it has evicted keys, or accepted writes from clients */
+    /* A replica that has evicted keys, or accepted writes from clients: the offset by which it is
+     * ranked instead of `offset`. Otherwise 0. */
+    uint64_t diverged_offset;
     /* A replica: it has writes that a primary accepted with at least this config epoch, after its
      * promotion. 0: not known. */
     uint64_t write_epoch;

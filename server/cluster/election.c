@@ -37,8 +37,9 @@
  * high offset because of writes that the shard has abandoned. It goes after any sibling that has
  * writes from after that failover, and announces a lower offset than that sibling.
  *
- * A replica that has evicted keys, or accepted writes from clients, goes after a sibling with the
- * same offset. It still goes before one that lacks writes, because those may be acknowledged.
+ * A replica that has evicted keys, or accepted writes from clients, goes after a sibling that has
+ * its last write. It goes before one that lacks that write, which may have been acknowledged, unless
+ * it has no keys left.
  *
  * After its own start, a replica knows no offsets of its siblings. It waits a little longer for one
  * that accepts connections, but not for one that is down: an empty primary would begin to serve.
@@ -115,10 +116,9 @@ static bool election_is_sibling(const struct cluster *cluster, const struct clus
                !cluster->host.replication(cluster->host.context).primary_lost_data);
 }
 
-/* One byte is less than any command, so it only decides between replicas with the same writes. */
 static uint64_t election_discount_offset(const struct cluster_replication *replication)
 {
-    return replication->offset - (replication->has_diverged && replication->offset > 1);
+    return replication->diverged_offset > 0 ? replication->diverged_offset : replication->offset;
 }
 
 uint64_t election_get_offset(

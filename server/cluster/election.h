@@ -40,8 +40,8 @@ void election_check(struct cluster *cluster);
 /* The maximum duration of an election, in ms. */
 int64_t election_get_timeout(const struct cluster *cluster);
 /* The replication offset by which this node is ranked, and which it announces. It is lower than the
- * real one if this node has missed a failover, and a sibling has writes from after it; or by one
- * byte if its data has diverged. */
+ * real one if its data has diverged, or if it has missed a failover and a sibling has writes from
+ * after that. */
 uint64_t election_get_offset(
     const struct cluster *cluster, const struct cluster_replication *replication);
 /* An AUTH_ACK has arrived. */

@@ -15,6 +15,7 @@
 #include "server/dispatch/transaction.h"
 #include "server/journal/journal.h"
 #include "server/pubsub/push.h"
+#include "server/replication/primary_link_status.h"
 #include "server/replication/primary_socket.h"
 #include "server/replication/role.h"
 #include "server/request/call.h"
@@ -163,6 +164,7 @@ static bool applier_write_journal(
     } else if (applier->written > 0) {
         applier->written_offset = applier->offset + (int64_t)applier->written;
         applier->written = 0;
+        primary_link_set_last_write(applier->written_offset);
     }
     int64_t after = journal_append_stream(journal, (struct bytes){ input->data, applied });
     atomic_store_explicit(

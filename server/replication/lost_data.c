@@ -348,6 +348,13 @@ static bool lost_data_ends_by(const struct lost_data_question *question, int64_t
     return end >= 0 && lost_data_compare(question, end) == LACK_NO;
 }
 
+/* Whether slotd has removed or changed keys by itself while it was a replica. */
+static bool lost_data_has_diverged(struct bytes info)
+{
+    return lost_data_find_number(info, "\nevicted_keys_as_replica:") > 0 ||
+           lost_data_find_number(info, "\nclient_writes_as_replica:") > 0;
+}
+
 /* Whether the primary has every write that is here, because it has the same stream up to the last
  * one. */
 static bool lost_data_is_contained(struct bytes info, const struct lost_data_question *question)
@@ -357,9 +364,8 @@ static bool lost_data_is_contained(struct bytes info, const struct lost_data_que
         return false; /* it has skipped the JSON commands in the stream */
     if (lost_data_find_number(info, "\nunexpected_error_replies:") > 0)
         return false; /* as a replica, it has skipped other commands */
-    if (lost_data_find_number(info, "\nevicted_keys_as_replica:") > 0 ||
-        lost_data_find_number(info, "\nclient_writes_as_replica:") > 0)
-        return false; /* as a replica, it may have removed keys */
+    if (lost_data_has_diverged(info))
+        return false;
     int64_t earlier = lost_data_find_end(info, history->second_id);
     return lost_data_ends_by(question, lost_data_find_end(info, question->have->id)) ||
            lost_data_ends_by(question, lost_data_find_end(info, question->loaded_id)) ||
@@ -482,6 +488,9 @@ static enum lost_data lost_data_judge(struct bytes info, bool has_new_aof,
         lost_data_find_number(info, "\njson_used:") != 0 || lost_data_has_json_module(info);
     processes->is_slotd = lost_data_is_slotd(info);
     processes->is_replica = bytes_is(lost_data_find(info, "\nrole:"), "slave");
+    processes->has_diverged =
+        lost_data_has_diverged(info) && !processes->is_replica &&
+        bytes_is(lost_data_find(info, "\nmaster_replid2:"), question->have->id);
     processes->offset = lost_data_find_number(info, "\nmaster_repl_offset:");
     processes->promoted_offset = lost_data_find_number(info, "\nsecond_repl_offset:") - 1;
     atomic_store(&primary_lacks_json,
@@ -600,7 +609,7 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
     int64_t len;
     *lost = data_set_count_keys() > 0 || libraries_count() > 0 ? LOST_DATA_LATE : LOST_DATA_NONE;
     processes->may_have_json = true;
-    processes->is_replica = processes->has_missed_flush = false;
+    processes->is_replica = processes->has_missed_flush = processes->has_diverged = false;
     processes->promoted_offset = -1;
     processes->new_changes = 0;
     processes->asked[0] = '\0';

@@ -46,6 +46,9 @@ struct lost_data_processes {
      * save it with the offset from before the flush, so a partial resynchronization would keep the
      * keys here. */
     bool has_missed_flush;
+    /* That process was promoted after it had evicted keys or accepted writes as a replica, and this
+     * node has its predecessor's stream. A partial resynchronization would leave the two different. */
+    bool has_diverged;
     bool is_slotd;   /* the process that was asked last */
     bool is_replica; /* the process that was asked last has a primary of its own */
     int64_t offset;  /* its replication offset; valid if is_replica */

@@ -84,6 +84,7 @@ static void primary_check_note_unseen(struct primary_link *link)
         return;
     link->stream.applier.written_offset = 0;
     link->unseen_offset = offset == data_set_aof_offset() ? data_set_aof_last_write() : offset;
+    primary_link_set_last_write(link->unseen_offset);
 }
 
 static void primary_check_log_doubt(enum lost_data lost, int64_t left_ms, const struct error *why)

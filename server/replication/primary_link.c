@@ -219,6 +219,11 @@ static struct stream_position primary_link_trusted_position(
                               "restarted from an empty RDB file, probably after FLUSHALL");
         return (struct stream_position){ "", 0 };
     }
+    if (link->processes.has_diverged && !link->target.failover) {
+        log_write(LOG_NOTICE, "A full resynchronization is needed, because the primary evicted "
+                              "keys or accepted writes from clients while it was a replica");
+        return (struct stream_position){ "", 0 };
+    }
     /* A Redis or Valkey replica that is reset keeps its replication history, but not its keys. */
     if (link->has_changed_shard && data_set_synced_offset() < 0)
         return (struct stream_position){ "", 0 };
@@ -252,6 +257,7 @@ static enum end primary_link_full_sync(struct primary_link *link,
         link->stream.applier.written_offset = 0;
         link->stream.write_epoch = 0;
         link->unseen_offset = answer->offset;
+        primary_link_set_last_write(link->unseen_offset);
         applier_reset(&link->stream.applier, database >= 0 ? database : 0);
         link->stream.is_first_awaited = link->socket.input.len == 0;
         primary_link_set_connected(link);

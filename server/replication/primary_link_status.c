@@ -13,7 +13,7 @@ static bool given_up;
 
 static _Atomic uint64_t bytes_received;
 static _Atomic bool is_behind, is_held_up;
-static _Atomic int64_t unapplied;
+static _Atomic int64_t unapplied, last_write;
 
 struct primary_link_status primary_link_status(void)
 {
@@ -59,6 +59,16 @@ bool primary_link_is_held_up(void)
 int64_t primary_link_unapplied(void)
 {
     return atomic_load_explicit(&unapplied, memory_order_relaxed);
+}
+
+int64_t primary_link_last_write(void)
+{
+    return atomic_load_explicit(&last_write, memory_order_relaxed);
+}
+
+void primary_link_set_last_write(int64_t offset)
+{
+    atomic_store_explicit(&last_write, offset, memory_order_relaxed);
 }
 
 void primary_link_set_unapplied(int64_t bytes)

@@ -46,6 +46,8 @@ bool primary_link_is_behind(void);
 bool primary_link_is_held_up(void);
 /* Bytes of the stream that this node has received but not applied yet. */
 int64_t primary_link_unapplied(void);
+/* The offset after which the applied stream has only control commands such as PING; 0: not known. */
+int64_t primary_link_last_write(void);
 
 /* ---- What changes it ----
  *
@@ -68,6 +70,7 @@ void primary_link_count_bytes(size_t received);
 void primary_link_set_behind(bool behind);
 void primary_link_set_held_up(void); /* until it is no longer behind */
 void primary_link_set_unapplied(int64_t bytes);
+void primary_link_set_last_write(int64_t offset);
 void primary_link_set_sync_progress(int64_t total, int64_t read);
 
 #endif

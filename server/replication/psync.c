@@ -152,23 +152,13 @@ static bool psync_begin_partial(
 {
     struct journal *journal = replicas_journal();
     struct bytes id = bytes_of(psync->id);
-    struct journal_history history = journal_history(journal);
     if (!journal_can_continue(journal, id, psync->offset))
         return false;
-    /* The replica would keep keys that no client can read, until it deletes them without a copy. */
-    if (journal_has_diverged(journal) && !(condition_all() & CONDITION_REPLICA) &&
-        !bytes_is(id, history.id)) {
-        log_write(LOG_NOTICE,
-            "Partial resynchronization of replica %s:%d refused: before its promotion, this node "
-            "evicted keys or accepted writes from clients",
-            replica->ip, replica->port);
-        return false;
-    }
     replica->reader = journal_reader_open(journal, psync->offset - 1, psync_on_data, replica);
     if (!replica->reader)
         return false;
     journal_reader_end_with_history(replica->reader);
-    history = journal_history(journal);
+    struct journal_history history = journal_history(journal);
     char line[16 + JOURNAL_ID_LEN];
     snprintf(line, sizeof(line),
         replica->capabilities & REPLICA_PSYNC2 ? "CONTINUE %s" : "CONTINUE", history.id);

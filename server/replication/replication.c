@@ -128,6 +128,17 @@ static uint64_t replication_find_loaded_offset(void)
     return rdb > 0 ? (uint64_t)rdb : rdb == 0;
 }
 
+/* Just before the end of its last write, so that any sibling with that write goes first. */
+static uint64_t replication_find_diverged_offset(int64_t offset)
+{
+    if (!journal_has_diverged(journal) || offset <= 1)
+        return 0;
+    int64_t written = primary_link_last_write();
+    if (written <= 1 || written > offset)
+        written = offset;
+    return data_set_count_keys() > 0 ? (uint64_t)written - 1 : 1;
+}
+
 struct cluster_replication replication_for_cluster(void)
 {
     struct replication_status status = replication_status();
@@ -154,7 +165,7 @@ struct cluster_replication replication_for_cluster(void)
         .has_data =
             status.has_data && (status.is_replica || !replication_awaits_role_without_data()),
         .has_missed_failover = link.succession == PRIMARY_LINK_ELECTED,
-        .has_diverged = status.is_replica && journal_has_diverged(journal),
+        .diverged_offset = status.is_replica ? replication_find_diverged_offset(status.offset) : 0,
         /* A copy of a primary that has restarted empty is not newer than any other data. */
         .write_epoch = status.has_data && !node_id_is_set(&provisional) ? link.write_epoch : 0,
         .snapshot_offset = replication_find_snapshot_offset(),

@@ -123,7 +123,7 @@ static bool role_try_stop_turns(void)
     return false;
 }
 
-/* Once a promoted replica has a stream of its own, only copies of its data can continue it. */
+/* Once a promoted replica has a stream of its own, its data is the reference for that stream. */
 static void role_end_divergence(void)
 {
     struct journal_history history = journal_history(journal);

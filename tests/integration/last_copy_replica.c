@@ -49,18 +49,11 @@ Test(last_copy_replica, only_evictions_since_the_last_full_sync_count_against_a_
     cr_expect_null(strstr(node_text(replica, "INFO replication"), "_as_replica"));
 }
 
-static void evict_all_keys(struct node *replica)
-{
-    node_expect(replica, "OK",
-        "CONFIG SET replica-ignore-maxmemory no maxmemory-policy allkeys-random maxmemory 1");
-    wait_until(20000, node_integer(replica, "DBSIZE") == 0);
-    node_expect(replica, "OK", "CONFIG SET maxmemory 0 replica-ignore-maxmemory yes");
-}
-
-/* With equal offsets, the replica with the lower ID would win. */
+/* The complete replica misses some PINGs, so it has the lower offset. */
 Test(last_copy_replica, complete_replica_wins_against_one_that_has_evicted_keys)
 {
-    struct cluster *cluster = cluster_start(3, 0, "repl-ping-replica-period 50\n");
+    struct cluster *cluster =
+        cluster_start(3, 0, "repl-ping-replica-period 1\ncluster-replica-validity-factor 0\n");
     struct node *primary = cluster->nodes[0], *replicas[2];
     cluster_fill(cluster, "k", KEYS);
     for (int i = 0; i < 2; i++) {
@@ -69,13 +62,16 @@ Test(last_copy_replica, complete_replica_wins_against_one_that_has_evicted_keys)
         node_expect(replicas[i], "OK", "CLUSTER REPLICATE %s", node_id(primary));
     }
     cluster_wait_ok(cluster, 20000);
-    node_expect(primary, "OK", "SET {b}last 1");
-    wait_until(20000, node_in_sync(replicas[0], primary) && node_in_sync(replicas[1], primary));
-    int lower = strcmp(node_id(replicas[0]), node_id(replicas[1])) > 0;
-    evict_all_keys(replicas[lower]);
+    node_expect(primary, "OK", "SET {b}volatile 1 EX 1000");
+    disconnect_replica(replicas[1], primary);
+    int64_t offset = node_info_number(primary, "master_repl_offset");
+    wait_until(20000, node_info_number(replicas[0], "master_repl_offset") > offset);
+    node_expect(replicas[0], "OK",
+        "CONFIG SET replica-ignore-maxmemory no maxmemory-policy volatile-random maxmemory 1");
+    wait_until(20000, node_info_number(replicas[0], "evicted_keys") == 1);
     node_kill(primary);
     wait_until(20000, node_has_role(replicas[0], "master") || node_has_role(replicas[1], "master"));
-    cr_expect(node_has_role(replicas[!lower], "master"));
+    cr_expect(node_has_role(replicas[1], "master"));
 }
 
 Test(last_copy_replica, keys_that_a_promoted_replica_had_deleted_are_saved_even_after_its_restart)

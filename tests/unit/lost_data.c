@@ -23,19 +23,21 @@ static struct lost_data_question question = {
 };
 
 static struct store *store;
+static struct journal *journal;
 
 /* The replica has a key, and was in sync until now. */
 static void begin(void)
 {
     store = store_create(1);
     whole_store_set_text(store, 0, "key", "value");
-    data_set_open(store, NULL);
+    data_set_open(store, journal = journal_create(1024));
     data_set_set_synced_offset(have.offset);
     question.current_ms = clock_unix_ms();
 }
 
 static void end(void)
 {
+    journal_destroy(journal);
     store_destroy(store);
 }
 
