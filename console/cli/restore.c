@@ -306,10 +306,11 @@ static int restore_report_problems(struct restore *restore, const struct cli_key
     int code = cli_replicas_report(cli);
     if (restore->refusal.text[0] != '\0')
         code = cli_add_problem(cli, "%s", restore->refusal.text);
-    if (restore->other_version.text[0] != '\0') {
+    if (restore->has_other_versions) {
         if (code == CLI_DONE)
             operation_file_undone(cli->file); /* a rerun would choose the same version */
-        code = cli_add_problem(cli, "%s", restore->other_version.text);
+        code = cli_add_problem(
+            cli, "some versions of function libraries were not restored (see above)");
     }
     if (restore->left_out)
         code = cli_add_problem(cli,
@@ -420,7 +421,7 @@ static int restore_do(struct restore *restore)
 {
     struct cli *cli = restore->cli;
     int code = restore_check_other_run(restore);
-    if (code != CLI_DONE)
+    if (code != CLI_DONE || (code = restore_claim_take(restore)) != CLI_DONE)
         return code;
     restore->now = client_wall_clock();
     restore->largest = cli_keys_find_largest(restore->cli);
@@ -435,12 +436,16 @@ static int restore_do(struct restore *restore)
     restore_print_plan(restore);
     if (code == CLI_DONE)
         code = restore_look_for_obstacles(restore);
+    if (code == CLI_DONE)
+        code = restore_claim_take(restore);
     if (code != CLI_DONE || cli->options.dry_run)
         return code;
     if (!cli_plan_confirm_loss(cli,
             restore->replace ? "Existing keys and function libraries will be overwritten." : "",
             "Restore them?"))
         return CLI_NOT_CONFIRMED;
+    if ((code = restore_claim_check(restore)) != CLI_DONE)
+        return code;
     if (!restore_take_fingerprints(restore))
         return cli_fail(cli, CLI_PROBLEM, "%s\nnothing was written", restore->there.failure);
     return cli_plan_run_whole(cli, restore_about(restore), restore_write, restore);
@@ -494,7 +499,8 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
              !restore_check_owners(cli->model, &error))
         code = cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     else
-        code = restore_claim_run(restore, restore_do);
+        code = restore_do(restore);
+    restore_claim_release(restore);
     cli_functions_free(&restore->functions);
     json_decref(restore->note);
     buffer_free(&restore->damage);

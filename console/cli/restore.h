@@ -6,6 +6,7 @@
 #include "console/cli/cli_functions.h"
 #include "console/cli/cli_interrupt.h"
 #include "console/cli/cli_keys.h"
+#include "console/cli/cli_nodes.h"
 #include "console/cli/cli_progress.h"
 #include "console/cli/restore_fingerprints.h"
 #include "console/cli/restore_source.h"
@@ -21,6 +22,11 @@ struct restore {
     struct cli_interrupt interrupt;
     struct cli_progress progress;
     struct cli_room room;
+    struct restore_claim {
+        struct cli_nodes nodes; /* the primaries */
+        struct buffer name;     /* of the connections to them */
+        bool is_named;          /* at least one has accepted the name */
+    } claim;
 
     /* What restore_check has found. */
     int64_t files_bytes;
@@ -33,12 +39,12 @@ struct restore {
     int64_t duplicates;            /* keys that are in several files */
     struct cli_keys there;         /* keys that the cluster already has */
     struct cli_functions functions;
-    struct error refusal;       /* names the libraries that were refused; empty: none */
-    struct error other_version; /* names a library that differs between the files; empty: none */
-    char modules[200];          /* that have data outside of keys, which can't be restored */
-    struct buffer damage;       /* a line for each damaged file */
-    bool has_aof;               /* one of those is an append-only file, or a part of one */
-    uint64_t checksum;          /* of all files */
+    struct error refusal;    /* names the libraries that were refused; empty: none */
+    bool has_other_versions; /* a library differs between the files */
+    char modules[200];       /* that have data outside of keys, which can't be restored */
+    struct buffer damage;    /* a line for each damaged file */
+    bool has_aof;            /* one of those is an append-only file, or a part of one */
+    uint64_t checksum;       /* of all files */
 
     int64_t position; /* keys read for writing so far, including unwanted ones */
     /* The progress of an interrupted restore with --replace: it had written all keys up to
@@ -76,9 +82,13 @@ int restore_fail_duplicates(const struct restore *restore);
 
 /* --- restore_claim.c --- */
 
-/* Calls `run`, unless another slotctl is planning or running the same restore with --replace. Needs
- * CLIENT SETNAME and CLIENT LIST to notice that. Returns an exit code. */
-int restore_claim_run(struct restore *restore, int (*run)(struct restore *restore));
+/* With --replace, announces this restore to the primaries, and fails if another slotctl has announced
+ * the same one. Call it again after a long wait, which may have closed the connections. Returns an
+ * exit code. */
+int restore_claim_take(struct restore *restore);
+/* Fails if the announcement has been lost since. Returns an exit code. */
+int restore_claim_check(struct restore *restore);
+void restore_claim_release(struct restore *restore);
 
 /* --- restore_interrupted.c --- */
 

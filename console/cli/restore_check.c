@@ -61,11 +61,11 @@ static void restore_add_function(
         return;
     struct bytes name = cli_functions_name(code);
     cli_progress_end(restore->cli);
-    error_set(&restore->other_version,
+    restore->has_other_versions = true;
+    cli_announce(restore->cli,
         "the files have different versions of the function library %.*s: the version in %s is not "
         "restored",
         BYTES_SHOWN(name, 80), file->path);
-    cli_announce(restore->cli, "%s", restore->other_version.text);
 }
 
 static void restore_add_module(struct restore *restore, struct bytes name)

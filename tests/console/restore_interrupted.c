@@ -394,10 +394,14 @@ Test(console_restore_interrupted, same_restore_is_refused_while_another_slotctl_
     cr_expect_eq(slotctl("--yes %s", command), 1, "%s", slotctl_output);
     cr_expect(
         slotctl_printed("waiting for confirmation, in another slotctl"), "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("slotctl: ,"), "it names the process: %s", slotctl_output);
     node_expect(node, "newer", "GET key");
     cr_expect_eq(slotctl("--yes %s --match other", command), 0, "%s", slotctl_output);
-    terminal_press(terminal, "n Enter");
+    node_text(node, "CLIENT KILL TYPE normal");
+    terminal_press(terminal, "y Enter");
+    terminal_wait(terminal, 30000, "the nodes closed the connections");
     terminal_end(terminal);
+    node_expect(node, "newer", "GET key");
     cr_expect_eq(slotctl("--yes %s", command), 0, "%s", slotctl_output);
     node_expect(node, "saved", "GET key");
 }
