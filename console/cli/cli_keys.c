@@ -676,6 +676,7 @@ static void cli_keys_repeat(struct cli_keys *keys, const struct slot_set *slots,
     cli_keys_init(&again, keys->cli, keys->replace && keys->is_sole_writer);
     again.only = slots;
     again.room = keys->room;
+    cli_room_forget_budgets(keys->room);
     again.interrupt = keys->interrupt;
     write(context, &again);
     if (!cli_keys_finish(&again))

@@ -216,6 +216,12 @@ bool cli_room_take(struct cli_room *room, const struct address *address, int64_t
     return true;
 }
 
+void cli_room_forget_budgets(struct cli_room *room)
+{
+    for (size_t i = 0; room != NULL && i < room->count; i++)
+        room->nodes[i].asked = 0;
+}
+
 /* Sets the node's budget from its reply to INFO. */
 static bool cli_room_read_info(
     struct cli_room_node *node, struct bytes info, const char *key, int64_t need, struct error *why)

@@ -47,6 +47,8 @@ bool cli_room_is_watched(const struct cli_room *room, int node);
 int64_t cli_room_need(struct bytes name, struct bytes payload);
 /* Takes the bytes from the room of a node. False: its budget doesn't cover them. */
 bool cli_room_take(struct cli_room *room, const struct address *address, int64_t need);
+/* Every node is asked again before its next key, as is needed after a restart. NULL is fine. */
+void cli_room_forget_budgets(struct cli_room *room);
 /* Asks the node how much is left, and takes the bytes. Writes still in flight may not be counted.
  * False: the key must not be written. `key` is its name as the error shows it. */
 bool cli_room_ask(struct cli_room *room, const struct address *address, const char *key,
