@@ -99,7 +99,7 @@ static int backup_choose_source(const struct model *model, int primary)
                   replica->lag >= 0 && replica->lag < MODEL_FAR_BEHIND_BYTES &&
                   replica->figures.json == model->nodes[primary]->figures.json &&
                   !replica->figures.has_rejected && replica->unsynced_by == 0 &&
-                  !model_node_may_misplace_keys(replica) &&
+                  !replica->has_diverged && !model_node_may_misplace_keys(replica) &&
                   model_node_reads_all(model->nodes[primary], replica);
     return synced ? recovery.replica : primary;
 }

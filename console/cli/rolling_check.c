@@ -118,7 +118,7 @@ static bool rolling_leaves_one_copy(const struct model *model, int replica, int 
         if (i != primary && guard_has_same_keys(model, replica, i))
             return false;
     const struct model_node *node = model->nodes[primary];
-    return node->figures.keys > 0 && !setting_evicts_any_key(&node->settings) &&
+    return node->figures.keys > 0 && !model_node_is_cache(node) &&
            (model_node_saving_at_restart(node) == MODEL_SAVES_NOTHING ||
                model_node_saving_at_restart(model->nodes[replica]) == MODEL_SAVES_NOTHING);
 }

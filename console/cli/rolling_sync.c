@@ -41,7 +41,7 @@ bool rolling_sync_lacks_writes(const struct model *model, const struct node_id *
     int index = model_find_id(model, id);
     const struct model_node *node = index != MODEL_NOBODY ? model->nodes[index] : NULL;
     return node != NULL && node->replica &&
-           (model_node_has_skipped_writes(node) || node->unsynced_by != 0 ||
+           (model_node_has_skipped_writes(node) || node->unsynced_by != 0 || node->has_diverged ||
                model_node_may_misplace_keys(node) || model_missing_keys(model, node) > 0);
 }
 

@@ -38,6 +38,7 @@ static const struct {
     { "rdb_last_load_keys_expired", offsetof(struct model_figures, loaded_expired) },
     { "evicted_keys", offsetof(struct model_figures, evicted) },
     { "evicted_keys_as_replica", offsetof(struct model_figures, evicted_as_replica) },
+    { "client_writes_as_replica", offsetof(struct model_figures, written_as_replica) },
     { "migrate_cached_sockets", offsetof(struct model_figures, migrate_sockets) },
     { "master_repl_offset", offsetof(struct model_figures, offset) },
     { "second_repl_offset", offsetof(struct model_figures, second_offset) },

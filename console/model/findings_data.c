@@ -156,7 +156,8 @@ static bool findings_is_copy_redundant(const struct model *model, const struct m
 {
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_figures *its = &model->nodes[i]->figures;
-        if (finding_has_figures(model->nodes[i]) && !its->replica &&
+        if (finding_has_figures(model->nodes[i]) && !its->replica && its->evicted_as_replica <= 0 &&
+            its->written_as_replica <= 0 &&
             ((strcmp(its->replid, own->copy_replid) == 0 && its->offset >= own->copy_offset) ||
                 (strcmp(its->replid2, own->copy_replid) == 0 &&
                     its->second_offset > own->copy_offset)))
@@ -401,7 +402,7 @@ static void findings_add_temporary_aof(
         finding_advise(finding, "make sure that neither its command line nor an included file sets "
                                 "appendonly no, and run CONFIG REWRITE on it");
     /* Without a configuration file, nothing shows that the advice has been followed. */
-    if (node->figures.lacks_config_file || setting_evicts_any_key(&node->settings))
+    if (node->figures.lacks_config_file || model_node_is_cache(node))
         finding->severity = FINDING_NOTE;
 }
 
@@ -420,7 +421,7 @@ static void findings_add_stale_aof(
         "run CONFIG SET appendonly yes on it. Alternatively, run BGSAVE%s, and make sure that "
         "neither its command line nor an included file sets appendonly yes",
         node->figures.lacks_config_file ? "" : " and CONFIG REWRITE");
-    if (setting_evicts_any_key(&node->settings))
+    if (model_node_is_cache(node))
         finding->severity = FINDING_NOTE;
 }
 
@@ -525,7 +526,7 @@ static void findings_find_unsaved(
                 "config set appendonly yes%s",
                 scope.nodes, caution[0] != '\0' ? "; " : ": ", caution,
                 finding_command(model, node).text, scope.options.text);
-        if (setting_evicts_any_key(&node->settings)) /* the application can do without them */
+        if (model_node_is_cache(node))
             finding->severity = FINDING_NOTE;
     }
 }

@@ -433,18 +433,18 @@ static void findings_find_incomplete(
             capacity_lacks_database(node, model->nodes[primary]))
             continue; /* has its own finding; it couldn't load the copy that this repair makes */
         const struct model_figures *its = &model->nodes[primary]->figures;
-        if (count == 0) {
-            finding_advise(finding_add(findings, row, model, i, "%s",
-                               recovery_describe_skipped(model, i).text),
-                "%s", recovery_advise_on_skipped(node).text);
-            continue;
-        }
-        struct finding *finding = finding_add(findings, row, model, i,
-            "replica %s is missing %s of the %s of its primary %s: if it takes over, "
-            "they are lost",
-            finding_node_name(model, i).text, format_count(&missing, count),
-            format_keys(&all, its->keys), finding_node_name(model, primary).text);
-        if (findings_would_evict_again(node, model->nodes[primary]))
+        struct finding *finding =
+            count == 0
+                ? finding_add(
+                      findings, row, model, i, "%s", recovery_describe_skipped(model, i).text)
+                : finding_add(findings, row, model, i,
+                      "replica %s is missing %s of the %s of its primary %s: if it takes over, "
+                      "they are lost",
+                      finding_node_name(model, i).text, format_count(&missing, count),
+                      format_keys(&all, its->keys), finding_node_name(model, primary).text);
+        if (count == 0 && !node->has_diverged)
+            finding_advise(finding, "%s", recovery_advise_on_skipped(node).text);
+        else if (findings_would_evict_again(node, model->nodes[primary]))
             finding_advise(finding,
                 "it evicts keys because replica-ignore-maxmemory is no, so raise its "
                 "maxmemory above its primary's used_memory. Then force a full sync, even if this "

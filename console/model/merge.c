@@ -520,6 +520,16 @@ static void merge_awaited(const struct model *model, struct model_node *node)
     }
 }
 
+static bool merge_has_diverged(const struct model *model, const struct model_node *node)
+{
+    const struct model_figures *own = &node->figures;
+    if (!node->replica || (own->written_as_replica <= 0 && own->evicted_as_replica <= 0))
+        return false;
+    int primary = model_find_id(model, &node->primary);
+    return own->written_as_replica > 0 || primary == MODEL_NOBODY ||
+           !model_are_full_caches(&model->nodes[primary]->figures, own);
+}
+
 static void merge_totals(struct model *model, int64_t now, int64_t fresh_ms)
 {
     model->keys = model->memory = 0;
@@ -540,6 +550,7 @@ static void merge_totals(struct model *model, int64_t now, int64_t fresh_ms)
         }
         if (node->replica)
             node->lag = merge_lag(model, node, now);
+        node->has_diverged = merge_has_diverged(model, node);
         merge_awaited(model, node);
         model->epoch = node->says_epoch > model->epoch ? node->says_epoch : model->epoch;
     }

@@ -481,7 +481,7 @@ int model_saving_replica(const struct model *model, const struct model_node *pri
         return MODEL_NOBODY;
     const struct model_node *node = model->nodes[best];
     bool is_complete = model_missing_keys(model, node) == 0 && !model_is_too_small(model, node) &&
-                       !model_node_has_skipped_writes(node) &&
+                       !model_node_has_skipped_writes(node) && !node->has_diverged &&
                        replica_json_of(model, node) != REPLICA_JSON_LACKS;
     return is_complete && node->figures.link_up && !model_node_has_disk_error(node) &&
                    !node->has_unsaved_conf

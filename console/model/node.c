@@ -245,6 +245,11 @@ bool model_node_reads_all(const struct model_node *node, const struct model_node
     return model_node_reads(node, other) && !model_node_reads_only_some(node, other);
 }
 
+bool model_node_is_cache(const struct model_node *node)
+{
+    return node->figures.memory_max > 0 && setting_evicts_any_key(&node->settings);
+}
+
 bool model_node_has_skipped_writes(const struct model_node *node)
 {
     return node->figures.has_rejected && !model_node_is_slotd(node);
@@ -253,7 +258,7 @@ bool model_node_has_skipped_writes(const struct model_node *node)
 bool model_node_may_lack_writes(const struct model_node *node)
 {
     return model_node_has_skipped_writes(node) ||
-           (node->unsynced_by != 0 && !node->awaits_full_sync);
+           ((node->unsynced_by != 0 || node->has_diverged) && !node->awaits_full_sync);
 }
 
 bool model_node_ignores_maxmemory(const struct model_node *node)

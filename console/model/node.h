@@ -95,12 +95,12 @@ struct model_figures {
     int64_t bus_connections;
     int64_t commands_total; /* sent by clients; excludes those from a primary */
     int64_t hits, misses, evicted;
-    int64_t evicted_as_replica; /* since its last full sync; only slotd reports it */
-    int64_t migrate_sockets;    /* they stay open for 10 seconds after a MIGRATE */
-    int64_t offset;             /* replication offset; of a replica, how much it has processed */
-    int64_t uptime;             /* seconds */
-    int64_t clock_us;           /* since 1970, by the node's clock */
-    bool loading, syncing;      /* reading its data; getting a full sync */
+    int64_t evicted_as_replica, written_as_replica; /* since its last full sync; only from slotd */
+    int64_t migrate_sockets; /* they stay open for 10 seconds after a MIGRATE */
+    int64_t offset;          /* replication offset; of a replica, how much it has processed */
+    int64_t uptime;          /* seconds */
+    int64_t clock_us;        /* since 1970, by the node's clock */
+    bool loading, syncing;   /* reading its data; getting a full sync */
     int64_t loading_percent, loading_left; /* while loading; seconds */
     int64_t loading_since;                 /* seconds since 1970, by its own clock */
     int64_t replicas;                      /* connected replicas */
@@ -298,6 +298,9 @@ struct model_node {
     /* The unfinished `rolling` that has restarted this node, and ended before its full sync;
      * 0: none. Set by last_seen_update(). */
     unsigned unsynced_by;
+    /* A slotd replica that has accepted writes from clients, or has evicted keys although it isn't
+     * the replica of a full cache. */
+    bool has_diverged;
     bool awaits_full_sync; /* rolling will resynchronize it, so its misplaced keys are ignored */
 
     bool has_view;   /* it has answered CLUSTER NODES */
@@ -463,8 +466,11 @@ bool model_node_reads_only_some(const struct model_node *node, const struct mode
 bool model_node_reads_all(const struct model_node *node, const struct model_node *other);
 /* Whether it has rejected a replicated command, and continued. slotd would resynchronize. */
 bool model_node_has_skipped_writes(const struct model_node *node);
-/* The same, or a restart may have hidden that: see unsynced_by. */
+/* The same, or see unsynced_by and has_diverged. */
 bool model_node_may_lack_writes(const struct model_node *node);
+/* Whether it has a memory limit at which it may evict any key. The application can then do without
+ * its keys. */
+bool model_node_is_cache(const struct model_node *node);
 /* Whether it is known not to evict keys while it is a replica. */
 bool model_node_ignores_maxmemory(const struct model_node *node);
 /* Whether it is slotd and has stored JSON documents, or has a JSON module: INFO doesn't show

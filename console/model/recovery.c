@@ -323,7 +323,8 @@ static bool recovery_is_incomplete(
                                recovery_was_incomplete(&primary->last_seen, &own);
     bool has_evicted =
         recovery_has_evicted(replica) && !model_are_full_caches(&primary->figures, figures);
-    bool has_skipped = model_node_is_lost(primary) && model_node_may_lack_writes(replica);
+    bool has_skipped = (model_node_is_lost(primary) || replica->has_diverged) &&
+                       model_node_may_lack_writes(replica);
     return has_fewer || has_evicted || has_skipped ||
            replica_json_of(model, replica) == REPLICA_JSON_LACKS ||
            capacity_lacks_database(replica, primary) || model_count_misplaced(primary, replica) > 0;

@@ -82,6 +82,9 @@ struct finding_text recovery_describe_surplus(const struct model *model, int rep
 
 static const char *recovery_skipped_cause(const struct model_node *replica)
 {
+    if (replica->has_diverged)
+        return replica->figures.written_as_replica > 0 ? "has accepted writes from clients"
+                                                       : "has evicted keys";
     return model_node_has_skipped_writes(replica)
                ? "has rejected a replicated command"
                : "was part of a rolling restart that ended before its full sync";
@@ -102,7 +105,9 @@ struct finding_text recovery_advise_on_skipped(const struct model_node *replica)
         "node that runs the same server as its primary. If its log shows that the command was "
         "harmless, or it has had a full sync since, run CONFIG RESETSTAT on it instead"
     };
-    if (!model_node_has_skipped_writes(replica))
+    if (replica->has_diverged)
+        text_print(text.text, sizeof text.text, "it needs a full sync; slotctl check shows how");
+    else if (!model_node_has_skipped_writes(replica))
         text_print(text.text, sizeof text.text,
             "continue with slotctl resume %u, or add --forget to that command if the replica has "
             "had a full sync since",

@@ -145,7 +145,7 @@ bool plan_add_safety_save(struct plan *plan, const struct model *model, int prim
     const struct model_node *node = model->nodes[primary];
     enum model_saving saving = model_node_saving_at_restart(node);
     bool saves_nothing = saving == MODEL_SAVES_NOTHING;
-    if (saves_nothing ? setting_evicts_any_key(&node->settings) : saving != MODEL_SAVES_RDB)
+    if (saves_nothing ? model_node_is_cache(node) : saving != MODEL_SAVES_RDB)
         return false;
     if (!guard_check_save(model, primary, NULL)) {
         plan_note(plan,

@@ -104,7 +104,8 @@ bool plan_repair_copy(const struct repair *repair)
 {
     const struct model *model = repair->model;
     int replica = model_find_id(model, &repair->finding->node);
-    if (replica == MODEL_NOBODY || model_missing_keys(model, model->nodes[replica]) == 0)
+    if (replica == MODEL_NOBODY || (model_missing_keys(model, model->nodes[replica]) == 0 &&
+                                       !model->nodes[replica]->has_diverged))
         return error_set(repair->error, "%s is no longer missing keys", repair->finding->name);
     return plan_repair_add_full_sync(repair->plan, model, replica, repair->error);
 }

@@ -73,7 +73,7 @@ TEST_BOTH(console_config, nodes_keep_their_own_addresses)
  * instead. */
 static void changes_of_passwords_are_not_skipped(void)
 {
-    struct cluster *cluster = cluster_start(3, 0, "");
+    struct cluster *cluster = cluster_start(3, 0, "maxmemory 0\n");
     struct node *a = cluster->nodes[0];
     int port = cluster_first_port(cluster);
     const char *shown = "CONFIG GET maxmemory";

@@ -472,8 +472,8 @@ Test(console_findings, the_keys_of_a_former_replica_are_merged_only_on_request, 
 static void finds_refused_writes(void)
 {
     /* If a primary of slotd cannot save for two node timeouts, its replica takes over. */
-    struct cluster *cluster =
-        cluster_start(3, 1, "maxmemory-policy noeviction\ncluster-node-timeout 20000\n");
+    struct cluster *cluster = cluster_start(
+        3, 1, "maxmemory 0\nmaxmemory-policy noeviction\ncluster-node-timeout 20000\n");
     struct node *node = cluster->nodes[0];
     int port = node_port(cluster->nodes[1]);
 

@@ -375,6 +375,34 @@ Test(loss_replicas, a_replica_that_evicts_is_not_emptied_in_vain, CASE_TEST)
     cr_expect_eq(node_integer(replica, "DBSIZE"), KEYS);
 }
 
+/* APPEND creates the key again on the replica, so the two nodes have as many keys. */
+Test(loss_replicas, a_replica_whose_values_differ_is_reported_and_repaired, VARIANT_TEST)
+{
+    cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    int port = node_port(primary);
+    node_expect(primary, "OK", "SET key whole");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "CONFIG SET replica-read-only no");
+    node_expect(replica, "OK", "FLUSHALL");
+    node_expect(primary, "6", "APPEND key s");
+    wait_until(20000, node_in_sync(replica, primary));
+    expect_found(port, "replica-incomplete", "warning", "has accepted writes from clients");
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d", port, node_port(replica)), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes fix replica-incomplete", port), 0, "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d --yes failover %d", port, node_port(replica)), 0, "%s", slotctl_output);
+    node_expect(replica, "wholes", "GET key");
+
+    wait_until(20000, node_in_sync(primary, replica));
+    node_expect(primary, "OK", "CONFIG SET replica-read-only no");
+    node_expect(primary, "OK", "FLUSHALL");
+    node_expect(primary, "OK", "CLUSTER FAILOVER");
+    wait_until(20000, node_has_role(primary, "master") && node_in_sync(replica, primary));
+    wait_until(20000, (slotctl("-p %d check", port), slotctl_printed("dump.rdb.replaced-")));
+}
+
 Test(loss_replicas, a_former_primary_keeps_the_keys_that_its_successor_has_evicted, CASE_TEST)
 {
     cluster = cluster_start(1, 1, "");

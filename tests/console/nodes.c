@@ -117,7 +117,7 @@ static void config_changes_all_nodes_or_none(void)
     cr_expect_eq(slotctl("-p %d --yes call --at %d,%d PING", port, port, port), 0);
     cr_expect_str_eq(slotctl_output, scratch_printf("%d  PONG\n", port), "it is asked once");
     cr_expect_eq(slotctl("-p %d config set maxmemory 100mb", port), 4, "%s", slotctl_output);
-    node_expect(a, "[maxmemory, 0]", shown);
+    node_expect(a, "[maxmemory, 107374182400]", shown);
     cr_expect_eq(slotctl("-p %d --yes config set maxmemory 100mb", port), 0, "%s", slotctl_output);
     node_expect(a, "[maxmemory, 104857600]", shown);
     node_expect(b, "[maxmemory, 104857600]", shown);

@@ -11,9 +11,9 @@
 
 enum { BATCH = 500, CREATE_LIMIT_MS = 60000, OK_LIMIT_MS = 30000 };
 
-/* The nodes save nothing. That causes no warning if keys may be evicted. */
-static const char cluster_config[] =
-    "cluster-enabled yes\ncluster-node-timeout 2000\nmaxmemory-policy allkeys-lru\n";
+/* The nodes save nothing. That causes no warning for a cache. */
+static const char cluster_config[] = "cluster-enabled yes\ncluster-node-timeout 2000\nmaxmemory "
+                                     "100gb\nmaxmemory-policy allkeys-lru\n";
 
 static struct cluster *cluster_vstart_nodes(
     unsigned redis, int primaries, int replicas, const char *config, va_list args)

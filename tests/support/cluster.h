@@ -19,8 +19,8 @@ enum cluster_tool {
 };
 
 /* Starts the nodes, forms a cluster of them by commands, and returns when it is healthy. Each
- * redis.conf has "cluster-enabled yes", "cluster-node-timeout 2000" and "maxmemory-policy
- * allkeys-lru", then the lines of config, which may change them. */
+ * redis.conf has "cluster-enabled yes", "cluster-node-timeout 2000", "maxmemory 100gb" and
+ * "maxmemory-policy allkeys-lru", then the lines of config, which may change them. */
 struct cluster *cluster_start(int primaries, int replicas, const char *config, ...)
     __attribute__((format(printf, 3, 4)));
 /* The same with some nodes that are redis-server: node i is where bit i of `redis` is set. */

@@ -805,6 +805,10 @@ Test(console_lost_keys, keys_that_nobody_saves_are_a_warning)
     setting_keep(&model->nodes[fake_cluster_find(model, 7001)]->settings, BYTES("maxmemory-policy"),
         BYTES("allkeys-lru"));
     fake_cluster_update(model);
+    finding = fake_cluster_finding(model, "nothing-saved");
+    cr_expect_eq(finding->severity, FINDING_WARNING, "without a limit, it evicts nothing");
+    fake_cluster_say(model, 7001, "maxmemory:1000000000\r\ndb0:keys=5,expires=0\r\n");
+    fake_cluster_update(model);
     cr_expect_eq(fake_cluster_finding(model, "nothing-saved")->severity, FINDING_NOTE);
     fake_cluster_set_saving(model, 7001, "", "yes");
     fake_cluster_update(model);
