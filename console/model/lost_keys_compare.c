@@ -63,8 +63,11 @@ static bool lost_keys_has_received(
     if ((!seen->is_replica && recovery_was_incomplete(seen, &node->last_seen)) ||
         lost_keys_has_started_over(model, seen, node))
         return false;
-    return lost_keys_is_same_process(seen, node) ||
-           lost_keys_shared_offset(seen, node) >= (seen->offset > 0 ? seen->offset : 0) ||
+    if (lost_keys_is_same_process(seen, node))
+        return true;
+    if (node->figures.evicted_as_replica > 0 || node->figures.written_as_replica > 0)
+        return false; /* it may have removed them before its promotion */
+    return lost_keys_shared_offset(seen, node) >= (seen->offset > 0 ? seen->offset : 0) ||
            lost_keys_has_loaded(model, seen, node);
 }
 

@@ -37,7 +37,7 @@
  * high offset because of writes that the shard has abandoned. It goes after any sibling that has
  * writes from after that failover, and announces a lower offset than that sibling.
  *
- * A replica that has evicted keys, or accepted writes from clients, goes after a sibling that has
+ * A replica that has evicted keys, or accepted writes from clients, goes after a complete sibling with
  * its last write. It goes before one that lacks that write, which may have been acknowledged, unless
  * it has no keys left.
  *

@@ -309,7 +309,7 @@ static void evict_announce(
     struct executor *executor, const struct candidate *candidate, struct bytes name)
 {
     if (condition_all() & CONDITION_REPLICA) {
-        journal_note_omission(journal, JOURNAL_OMITS_EVICTION);
+        journal_note_omission(journal, JOURNAL_OMITS_EVICTION, 1);
     } else if (journal_is_active(journal)) {
         struct buffer effect = {};
         struct bytes verb =

@@ -108,7 +108,7 @@ static void expire_cycle_journal(
     unsigned database = store_slot_database(executor->store, slot);
     slot_export_effect(executor->store, slot, effect, argc);
     if (condition_all() & CONDITION_REPLICA)
-        journal_note_omission(executor->journal, JOURNAL_OMITS_OTHER);
+        journal_note_omission(executor->journal, JOURNAL_OMITS_OTHER, 1);
     else if (journal_is_active(executor->journal))
         journal_append(executor->journal, (int)database, effect, argc);
 }

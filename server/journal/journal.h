@@ -113,13 +113,14 @@ void journal_mark_gap(struct journal *journal);
 /* A replica's journal is its primary's stream, so it lacks what the replica changes itself: writes
  * of its own clients, and the keys that it evicts or expires. These changes are only counted. */
 enum journal_omission { JOURNAL_OMITS_EVICTION, JOURNAL_OMITS_WRITE, JOURNAL_OMITS_OTHER };
-void journal_note_omission(struct journal *journal, enum journal_omission kind);
+void journal_note_omission(struct journal *journal, enum journal_omission kind, size_t count);
 uint64_t journal_count_omissions(const struct journal *journal); /* of all kinds, since the start */
 /* The omissions by which the data differs from that of another node with the same offset. They
  * belong to the data set: a replica's RDB files record them, and a load replaces them. A promoted
  * replica keeps them, because they describe its copy of the previous stream. Any thread. */
 struct journal_divergence {
-    int64_t evictions, writes;
+    int64_t evictions; /* keys */
+    int64_t writes;    /* changes by clients, counted as for rdb_changes_since_last_save */
 };
 struct journal_divergence journal_divergence(const struct journal *journal);
 void journal_set_divergence(struct journal *journal, struct journal_divergence divergence);

@@ -181,13 +181,14 @@ void journal_mark_gap(struct journal *journal)
     journal_unlock(journal);
 }
 
-void journal_note_omission(struct journal *journal, enum journal_omission kind)
+void journal_note_omission(struct journal *journal, enum journal_omission kind, size_t count)
 {
     atomic_fetch_add_explicit(&journal->omissions, 1, memory_order_relaxed);
     if (kind == JOURNAL_OMITS_EVICTION)
-        atomic_fetch_add_explicit(&journal->omitted_evictions, 1, memory_order_relaxed);
+        atomic_fetch_add_explicit(
+            &journal->omitted_evictions, (int64_t)count, memory_order_relaxed);
     else if (kind == JOURNAL_OMITS_WRITE)
-        atomic_fetch_add_explicit(&journal->omitted_writes, 1, memory_order_relaxed);
+        atomic_fetch_add_explicit(&journal->omitted_writes, (int64_t)count, memory_order_relaxed);
 }
 
 struct journal_divergence journal_divergence(const struct journal *journal)

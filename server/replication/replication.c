@@ -128,15 +128,21 @@ static uint64_t replication_find_loaded_offset(void)
     return rdb > 0 ? (uint64_t)rdb : rdb == 0;
 }
 
-/* Just before the end of its last write, so that any sibling with that write goes first. */
+/* An offset within its last write, so that a complete sibling with that write goes first. The larger
+ * the share of keys that it may have lost, the lower the offset. */
 static uint64_t replication_find_diverged_offset(int64_t offset)
 {
+    enum { STEPS = 16 }; /* bytes; any write command is longer */
     if (!journal_has_diverged(journal) || offset <= 1)
         return 0;
     int64_t written = primary_link_last_write();
     if (written <= 1 || written > offset)
         written = offset;
-    return data_set_count_keys() > 0 ? (uint64_t)written - 1 : 1;
+    struct journal_divergence divergence = journal_divergence(journal);
+    double keys = (double)data_set_count_keys();
+    double changed = (double)divergence.evictions + (double)divergence.writes;
+    int64_t rank = written - 1 - (int64_t)(STEPS * changed / (changed + keys + 1));
+    return keys > 0 && rank > 1 ? (uint64_t)rank : 1;
 }
 
 struct cluster_replication replication_for_cluster(void)

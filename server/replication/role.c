@@ -123,14 +123,6 @@ static bool role_try_stop_turns(void)
     return false;
 }
 
-/* Once a promoted replica has a stream of its own, its data is the reference for that stream. */
-static void role_end_divergence(void)
-{
-    struct journal_history history = journal_history(journal);
-    if (promotions > 0 && journal_offset(journal) >= history.second_offset)
-        journal_set_divergence(journal, (struct journal_divergence){});
-}
-
 /* Changes the role to the wanted one. `change` is held. False: it would have to wait, but may_wait
  * is false. */
 static bool role_apply_wanted(bool may_wait)
@@ -154,8 +146,6 @@ static bool role_apply_wanted(bool may_wait)
         promotions++;
         journal_history_shift(journal);
     }
-    if (will && !was_replica)
-        role_end_divergence();
     if (will) {
         persistence_note_replication();
         redirect_set_primary(wanted.host, wanted.port);

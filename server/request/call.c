@@ -31,11 +31,12 @@ static bool call_has_journal(const struct call *call)
 }
 
 /* For a change that a client has made, if this is a writable replica. */
-static inline void call_note_omission(const struct call *call, enum journal_omission kind)
+static inline void call_note_omission(
+    const struct call *call, enum journal_omission kind, size_t count)
 {
     if (condition_all() & CONDITION_REPLICA &&
         !(call->session->flags & (SESSION_PRIMARY | SESSION_LOADER)))
-        journal_note_omission(call->executor->journal, kind);
+        journal_note_omission(call->executor->journal, kind, count);
 }
 
 static bool call_is_journaled(const struct call *call)
@@ -122,7 +123,7 @@ void call_side_effect(struct call *call, const struct bytes *argv, int argc)
     if (call_has_journal(call))
         call_add_effect(call, argv, argc, 0);
     else
-        call_note_omission(call, JOURNAL_OMITS_OTHER);
+        call_note_omission(call, JOURNAL_OMITS_OTHER, 1);
 }
 
 void call_effect(struct call *call, const struct bytes *argv, int argc)
@@ -148,10 +149,11 @@ void call_journal(struct call *call)
 {
     struct executor *executor = call->executor;
     if (call->changed) {
-        counter_add(&executor->counters.changes, call->change_count > 0 ? call->change_count : 1);
+        size_t count = call->change_count > 0 ? call->change_count : 1;
+        counter_add(&executor->counters.changes, count);
         /* PFCOUNT isn't a write command: it only changes a cached value. */
-        call_note_omission(call,
-            call->entry->command->flags & CMD_WRITE ? JOURNAL_OMITS_WRITE : JOURNAL_OMITS_OTHER);
+        bool writes = call->entry->command->flags & CMD_WRITE;
+        call_note_omission(call, writes ? JOURNAL_OMITS_WRITE : JOURNAL_OMITS_OTHER, count);
     }
     bool itself = call->changed && !call->effects_replaced && !call->no_effect;
     if (itself)

@@ -86,10 +86,10 @@ static void add_rebalance_remove(void)
     int port = cluster_first_port(cluster);
     cluster_fill(cluster, "key:", 3000);
     slotctl_wait_clean(cluster);
-    struct node *primary =
-        node_start("cluster-enabled yes\nmaxmemory-policy allkeys-lru\n%s", patient);
-    struct node *replica =
-        node_start("cluster-enabled yes\nmaxmemory-policy allkeys-lru\n%s", patient);
+    struct node *primary = node_start(
+        "cluster-enabled yes\nmaxmemory 100gb\nmaxmemory-policy allkeys-lru\n%s", patient);
+    struct node *replica = node_start(
+        "cluster-enabled yes\nmaxmemory 100gb\nmaxmemory-policy allkeys-lru\n%s", patient);
     struct writer *writer = writer_start(cluster, &first_slots);
     int added = node_port(primary);
     cr_expect_eq(slotctl("-p %d rebalance", port), 0, "%s", slotctl_output);

@@ -45,7 +45,8 @@ static void certificates_begin(void)
 static struct node *start_tls_node(int port, const char *more)
 {
     return node_start_program("redis-server",
-        "cluster-enabled yes\nmaxmemory-policy allkeys-lru\ncluster-node-timeout 5000\ntls-port "
+        "cluster-enabled yes\nmaxmemory 100gb\nmaxmemory-policy allkeys-lru\ncluster-node-timeout "
+        "5000\ntls-port "
         "%d\ntls-cluster yes\n"
         "tls-replication yes\ntls-cert-file %s/good.pem\ntls-key-file %s/good.pem\n"
         "tls-ca-cert-file %s/ca.pem\n%s",
@@ -351,7 +352,8 @@ Test(console_connect, removed_nodes_do_not_get_the_password)
 Test(console_connect, hosts_may_have_long_names)
 {
     struct cluster *cluster = cluster_start(2, 0, "");
-    struct node *added = node_start("cluster-enabled yes\nmaxmemory-policy allkeys-lru\n");
+    struct node *added =
+        node_start("cluster-enabled yes\nmaxmemory 100gb\nmaxmemory-policy allkeys-lru\n");
     const char *host = scratch_printf("%060d177.0.0.1", 0);
     const char *entry = scratch_printf("-h %s:%d", host, cluster_first_port(cluster));
     cr_expect_eq(

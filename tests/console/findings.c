@@ -521,7 +521,7 @@ static bool fills_its_memory(struct node *node, int port)
 static void finds_what_differs_and_what_will_be_full(void)
 {
     struct cluster *cluster =
-        cluster_start(3, 0, "maxmemory-policy noeviction\nsave 3600 1000000\n");
+        cluster_start(3, 0, "maxmemory 0\nmaxmemory-policy noeviction\nsave 3600 1000000\n");
     struct node *node = cluster->nodes[0];
     int port = node_port(cluster->nodes[1]);
     struct client *clients[90]; /* of 100; the nodes and slotctl have connections, too */

@@ -173,8 +173,8 @@ Test(console_findings_load, finds_nodes_that_others_do_not_know, VARIANT_TEST)
         expect_found(forgotten, "node-forgotten", "warning", "but no other node does");
         cr_expect_eq(slotctl("-p %d fix --yes", forgotten), 0, "%s", slotctl_output);
         expect_clean(port);
-        struct node *stranger = node_start_program(
-            n == 0 ? NULL : "redis-server", "cluster-enabled yes\nmaxmemory-policy allkeys-lru\n");
+        struct node *stranger = node_start_program(n == 0 ? NULL : "redis-server",
+            "cluster-enabled yes\nmaxmemory 100gb\nmaxmemory-policy allkeys-lru\n");
         expect_found(node_port(stranger), "node-alone", "problem", "is not part of a cluster");
     }
 }
@@ -316,7 +316,7 @@ Test(console_findings_load, finds_heavy_load, LONG_TEST)
     writer_stop(writer);
     writer_free(writer);
     expect_over(port, "evicting");
-    expect_both("CONFIG SET maxmemory 0");
+    expect_both("CONFIG SET maxmemory 100gb");
 
     for (int n = 0; n < 2; n++) {
         const char *key = cluster_find_key(cluster, primaries[n]);

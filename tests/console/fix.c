@@ -120,7 +120,7 @@ static void keys_left_behind_go_to_the_owner(void)
     cr_expect(slotctl_printed("OOM"), "%s", slotctl_output);
     cr_expect(
         slotctl_printed("fix keys-elsewhere slots-open\n"), "to continue: %s", slotctl_output);
-    node_expect(owner, "OK", "CONFIG SET maxmemory 0 maxmemory-policy allkeys-lru");
+    node_expect(owner, "OK", "CONFIG SET maxmemory 100gb maxmemory-policy allkeys-lru");
     cr_expect_eq(slotctl("-p %d fix keys-elsewhere --yes", port), 0, "%s", slotctl_output);
     node_expect(owner, "value", "GET {a}:left");
     cr_expect_eq(node_integer(other, "DBSIZE"), 0);

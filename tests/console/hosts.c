@@ -135,9 +135,9 @@ static struct node *start_spare(void)
     const char *folder = scratch_printf("%s/spare", disk);
     folder_make(folder);
     hosts_enter(0);
-    return node_start(
-        "bind 127.0.0.1 %s\nprotected-mode no\ncluster-enabled yes\nmaxmemory-policy allkeys-lru\n"
-        "cluster-node-timeout 1500\nappendonly yes\ndir %s\n",
+    return node_start("bind 127.0.0.1 %s\nprotected-mode no\ncluster-enabled yes\nmaxmemory "
+                      "100gb\nmaxmemory-policy allkeys-lru\n"
+                      "cluster-node-timeout 1500\nappendonly yes\ndir %s\n",
         hosts_ip(0), folder);
 }
 

@@ -460,7 +460,8 @@ static void resume_all(int port)
 static void members_that_were_half_changed_are_completed(void)
 {
     struct cluster *cluster = cluster_start_nodes(3, 0, "");
-    struct node *new = node_start("cluster-enabled yes\nmaxmemory-policy allkeys-lru\n");
+    struct node *new =
+        node_start("cluster-enabled yes\nmaxmemory 100gb\nmaxmemory-policy allkeys-lru\n");
     const char *a = node_address(cluster->nodes[0]), *b = node_address(cluster->nodes[1]);
     const char *c = node_address(cluster->nodes[2]);
     int port = cluster_first_port(cluster), added = node_port(new);

@@ -403,6 +403,22 @@ Test(loss_replicas, a_replica_whose_values_differ_is_reported_and_repaired, VARI
     wait_until(20000, (slotctl("-p %d check", port), slotctl_printed("dump.rdb.replaced-")));
 }
 
+Test(loss_replicas, election_of_a_flushed_replica_is_reported_as_a_loss, CASE_TEST)
+{
+    cluster = cluster_start(3, 1, "replica-read-only no\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    int port = node_port(cluster->nodes[1]);
+    cluster_fill(cluster, "k", KEYS);
+    wait_until(20000, node_in_sync(replica, primary));
+    slotctl("-p %d check", port);
+    node_expect(replica, "OK", "FLUSHALL");
+    node_expect(primary, "OK", "SET {b}new 1");
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    wait_until(20000, node_has_role(replica, "master"));
+    expect_found(port, "keys-lost", "problem", "keys");
+}
+
 Test(loss_replicas, a_former_primary_keeps_the_keys_that_its_successor_has_evicted, CASE_TEST)
 {
     cluster = cluster_start(1, 1, "");

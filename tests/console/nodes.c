@@ -244,8 +244,8 @@ static void replaced_primary_loses_no_write(void)
 {
     struct cluster *cluster = start_cluster();
     struct node *old = cluster->nodes[2]; /* the writer's fallback is the first node */
-    struct node *new_node = node_start(
-        "cluster-enabled yes\nmaxmemory-policy allkeys-lru\ncluster-node-timeout 5000\n");
+    struct node *new_node = node_start("cluster-enabled yes\nmaxmemory 100gb\nmaxmemory-policy "
+                                       "allkeys-lru\ncluster-node-timeout 5000\n");
     int port = cluster_first_port(cluster);
     int64_t start = now_ms();
     const char *line = "-p %d replace %d 127.0.0.1:%d --dry-run";
@@ -434,7 +434,7 @@ static void new_nodes_warn_no_other_console(void)
     const char *output = scratch_path("watch.out");
     cluster_fill(cluster, "key:", KEYS);
     for (int i = 0; i < 3; i++)
-        nodes[i] = node_start("cluster-enabled yes\nmaxmemory-policy "
+        nodes[i] = node_start("cluster-enabled yes\nmaxmemory 100gb\nmaxmemory-policy "
                               "allkeys-lru\ncluster-allow-replica-migration no\n");
     pid_t watch = slotctl_start(output, scratch_printf("-p %d watch --json", port));
     wait_until(20000, file_size(output) > 0);

@@ -91,8 +91,8 @@ static void repair_slots(void)
 
 static void change_members(void)
 {
-    static const char config[] =
-        "cluster-enabled yes\ncluster-node-timeout 2000\nmaxmemory-policy allkeys-lru\n";
+    static const char config[] = "cluster-enabled yes\ncluster-node-timeout 2000\nmaxmemory "
+                                 "100gb\nmaxmemory-policy allkeys-lru\n";
     struct node *added = node_start(config), *replacement = node_start(config);
     expect_done("-p %d add %s --to %d --yes", port, node_address(added), port);
     expect_done(

@@ -598,7 +598,8 @@ Test(tui, saves_a_plan_as_a_batch_command)
 Test(tui, adds_and_removes_nodes)
 {
     struct cluster *cluster = start_cluster();
-    struct node *added = node_start("cluster-enabled yes\nmaxmemory-policy allkeys-lru\n");
+    struct node *added =
+        node_start("cluster-enabled yes\nmaxmemory 100gb\nmaxmemory-policy allkeys-lru\n");
     const char *output = scratch_path("watch.out");
     int status;
     pid_t watch = slotctl_start(output, scratch_printf("-p %d watch", cluster_first_port(cluster)));
@@ -868,7 +869,8 @@ Test(tui, sees_soon_when_another_console_has_found_lost_keys, VARIANT_TEST)
 Test(tui, adds_no_node_of_another_cluster, VARIANT_TEST)
 {
     struct cluster *cluster = start_cluster(), *other = cluster_start(3, 0, "");
-    struct node *alone = node_start("cluster-enabled yes\nmaxmemory-policy allkeys-lru\n");
+    struct node *alone =
+        node_start("cluster-enabled yes\nmaxmemory 100gb\nmaxmemory-policy allkeys-lru\n");
     struct terminal *terminal = open_dashboard(cluster, 100, 24, "");
     command(terminal, scratch_printf("watch %s", node_address(other->nodes[0])));
     terminal_wait(terminal, SHOW_MS, "is in another cluster");

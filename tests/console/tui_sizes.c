@@ -268,8 +268,9 @@ static void work_at_every_size(bool plain)
 {
     const char *fast = "repl-diskless-sync-delay 0\n"; /* redis-server waits 5 s by default */
     cluster = cluster_start(3, 1, "%s", fast);
-    spare = node_start(
-        "cluster-enabled yes\nmaxmemory-policy allkeys-lru\ncluster-node-timeout 2000\n%s", fast);
+    spare = node_start("cluster-enabled yes\nmaxmemory 100gb\nmaxmemory-policy "
+                       "allkeys-lru\ncluster-node-timeout 2000\n%s",
+        fast);
     single = node_start("%s", "");
     node_expect(single, "OK", "SET imported value");
     cluster_fill(cluster, "key:", KEYS);

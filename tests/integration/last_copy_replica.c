@@ -99,7 +99,30 @@ Test(last_copy_replica, keys_that_a_promoted_replica_had_deleted_are_saved_even_
 
     node_expect(replica, "OK", "FAILOVER");
     wait_until(20000, node_has_role(sibling, "master") && node_in_sync(replica, sibling));
-    cr_expect_null(strstr(node_text(replica, "INFO replication"), "_as_replica"));
+    cr_expect_eq(node_info_number(replica, "client_writes_as_replica"), 1, "no full sync yet");
+}
+
+Test(last_copy_replica, fuller_one_of_two_changed_replicas_wins, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 0, "replica-read-only no\n");
+    struct node *primary = cluster->nodes[0], *replicas[2];
+    cluster_fill(cluster, "k", KEYS);
+    for (int i = 0; i < 2; i++) {
+        replicas[i] = cluster_add_node(cluster, NULL);
+        cluster_meet_node(cluster, replicas[i]);
+        node_expect(replicas[i], "OK", "CLUSTER REPLICATE %s", node_id(primary));
+    }
+    cluster_wait_ok(cluster, 20000);
+    wait_until(20000, node_in_sync(replicas[0], primary) && node_in_sync(replicas[1], primary));
+    int lower = strcmp(node_id(replicas[0]), node_id(replicas[1])) > 0; /* it would win a tie */
+    node_expect(replicas[lower], "OK", "FLUSHALL");
+    node_expect(replicas[!lower], "lib", "FUNCTION LOAD %s",
+        "#!lua name=lib\nredis.register_function('f', function() return 7 end)");
+    node_expect(primary, "OK", "SET {b}last 1");
+    wait_until(20000, node_in_sync(replicas[0], primary) && node_in_sync(replicas[1], primary));
+    node_kill(primary);
+    wait_until(20000, node_has_role(replicas[0], "master") || node_has_role(replicas[1], "master"));
+    cr_expect(node_has_role(replicas[!lower], "master"));
 }
 
 /* Both have offset 0 while the replica is loading. */
