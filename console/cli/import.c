@@ -6,9 +6,11 @@
  * redirects are followed, and in the end the whole source is scanned again. */
 #include "console/cli/import.h"
 
+#include "common/crc64.h"
 #include "common/memory.h"
 #include "common/rdb_skip.h"
 #include "common/words.h"
+#include "console/cli/cli_claim.h"
 #include "console/cli/cli_functions.h"
 #include "console/cli/cli_plan.h"
 #include "console/cli/cli_replicas.h"
@@ -645,6 +647,36 @@ static int import_announce(struct import *import)
     return code == CLI_DONE ? import_announce_room(import) : code;
 }
 
+/* A source is identified by the addresses of its primaries, whichever node the user has named. */
+static int import_claim(const struct import *import, struct cli_claim *claim)
+{
+    struct buffer identity = {};
+    char address[ADDRESS_TEXT_MAX];
+    uint64_t sum = 0;
+    for (size_t i = 0; i < import->source_count; i++) {
+        address_format(address, &import->sources[i]);
+        sum += crc64(0, address, strlen(address));
+    }
+    buffer_printf(&identity, "%llu %lld %s", (unsigned long long)sum,
+        (long long)import->databases.only, import->match != NULL ? import->match : "*");
+    int code = cli_claim_take(claim, import->cli, "import", buffer_bytes(&identity));
+    buffer_free(&identity);
+    return code;
+}
+
+static int import_confirm(struct import *import, struct cli_claim *claim)
+{
+    if (!cli_plan_confirm_loss(import->cli,
+            import->replace ? "Existing keys and function libraries will be overwritten." : "",
+            "Copy them?"))
+        return CLI_NOT_CONFIRMED;
+    /* A plain import overwrites nothing, so an earlier run does no harm. */
+    int code = import->replace || import->follow ? cli_claim_check(claim) : cli_claim_renew(claim);
+    return code == CLI_DONE
+               ? cli_plan_run_whole(import->cli, import_about(import), import_copy_all, import)
+               : code;
+}
+
 static int import_check(struct cli *cli, const struct cli_arguments *arguments)
 {
     struct cli_databases databases;
@@ -665,15 +697,14 @@ static int import_run(struct cli *cli, const struct cli_arguments *arguments)
     int code = CLI_USAGE;
     if (cli_databases_init(&import->databases, cli, arguments->values[IMPORT_DATABASE]))
         code = cli_model(cli) != NULL ? import_connect(import) : CLI_NO_CONNECTION;
+    struct cli_claim claim = {};
+    if (code == CLI_DONE)
+        code = import_claim(import, &claim);
     if (code == CLI_DONE)
         code = import_announce(import);
     if (code == CLI_DONE && !cli->options.dry_run)
-        code =
-            cli_plan_confirm_loss(cli,
-                import->replace ? "Existing keys and function libraries will be overwritten." : "",
-                "Copy them?")
-                ? cli_plan_run_whole(cli, import_about(import), import_copy_all, import)
-                : CLI_NOT_CONFIRMED;
+        code = import_confirm(import, &claim);
+    cli_claim_release(&claim);
     cli_databases_free(&import->databases);
     import_disconnect(import);
     json_decref(import->polled);

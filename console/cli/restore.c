@@ -421,7 +421,7 @@ static int restore_do(struct restore *restore)
 {
     struct cli *cli = restore->cli;
     int code = restore_check_other_run(restore);
-    if (code != CLI_DONE || (code = restore_claim_take(restore)) != CLI_DONE)
+    if (code != CLI_DONE || (code = restore_claim(restore)) != CLI_DONE)
         return code;
     restore->now = client_wall_clock();
     restore->largest = cli_keys_find_largest(restore->cli);
@@ -437,14 +437,14 @@ static int restore_do(struct restore *restore)
     if (code == CLI_DONE)
         code = restore_look_for_obstacles(restore);
     if (code == CLI_DONE)
-        code = restore_claim_take(restore);
+        code = cli_claim_renew(&restore->claim);
     if (code != CLI_DONE || cli->options.dry_run)
         return code;
     if (!cli_plan_confirm_loss(cli,
             restore->replace ? "Existing keys and function libraries will be overwritten." : "",
             "Restore them?"))
         return CLI_NOT_CONFIRMED;
-    if ((code = restore_claim_check(restore)) != CLI_DONE)
+    if ((code = cli_claim_check(&restore->claim)) != CLI_DONE)
         return code;
     if (!restore_take_fingerprints(restore))
         return cli_fail(cli, CLI_PROBLEM, "%s\nnothing was written", restore->there.failure);
@@ -500,7 +500,7 @@ static int restore_run(struct cli *cli, const struct cli_arguments *arguments)
         code = cli_fail(cli, CLI_PROBLEM, "%s", error.text);
     else
         code = restore_do(restore);
-    restore_claim_release(restore);
+    cli_claim_release(&restore->claim);
     cli_functions_free(&restore->functions);
     json_decref(restore->note);
     buffer_free(&restore->damage);

@@ -2,11 +2,11 @@
 #ifndef CONSOLE_CLI_RESTORE_H
 #define CONSOLE_CLI_RESTORE_H
 
+#include "console/cli/cli_claim.h"
 #include "console/cli/cli_databases.h"
 #include "console/cli/cli_functions.h"
 #include "console/cli/cli_interrupt.h"
 #include "console/cli/cli_keys.h"
-#include "console/cli/cli_nodes.h"
 #include "console/cli/cli_progress.h"
 #include "console/cli/restore_fingerprints.h"
 #include "console/cli/restore_source.h"
@@ -22,11 +22,7 @@ struct restore {
     struct cli_interrupt interrupt;
     struct cli_progress progress;
     struct cli_room room;
-    struct restore_claim {
-        struct cli_nodes nodes; /* the primaries */
-        struct buffer name;     /* of the connections to them */
-        bool is_named;          /* at least one has accepted the name */
-    } claim;
+    struct cli_claim claim;
 
     /* What restore_check has found. */
     int64_t files_bytes;
@@ -80,25 +76,15 @@ void restore_find_duplicates(struct restore *restore);
 /* Fails the command, and names the files that have keys in common. */
 int restore_fail_duplicates(const struct restore *restore);
 
-/* --- restore_claim.c --- */
-
-/* With --replace, announces this restore to the primaries, and fails if another slotctl has announced
- * the same one. Call it again after a long wait, which may have closed the connections. Returns an
- * exit code. */
-int restore_claim_take(struct restore *restore);
-/* Fails if the announcement has been lost since. Returns an exit code. */
-int restore_claim_check(struct restore *restore);
-void restore_claim_release(struct restore *restore);
-
 /* --- restore_interrupted.c --- */
 
-/* Appends the command that continues this one, and a NUL. */
-void restore_write_command(const struct restore *restore, bool accepts_loss, struct buffer *line);
 /* Records for `slotctl resume` what is being written, and the command that continues the work. */
 json_t *restore_about(const struct restore *restore);
 /* With --replace, fails if another slotctl is running the same restore, or has finished it since the
  * last call. This run would start over, and undo what clients have written. Returns an exit code. */
 int restore_check_other_run(struct restore *restore);
+/* With --replace, announces this restore to the nodes: see cli_claim.h. Returns an exit code. */
+int restore_claim(struct restore *restore);
 /* Checks whether the same restore was interrupted earlier. Returns an exit code, which is a failure
  * if that restore can't be continued. */
 int restore_continue(struct restore *restore);

@@ -21,7 +21,9 @@ enum { GROUP = 1000 }; /* keys between checkpoints in the file */
 static const char restore_missing_rule[] =
     "all missing keys are restored, even if clients have deleted them since";
 
-void restore_write_command(const struct restore *restore, bool accepts_loss, struct buffer *line)
+/* The command that continues this one. */
+static void restore_write_command(
+    const struct restore *restore, bool accepts_loss, struct buffer *line)
 {
     buffer_append_text(line, "restore ");
     words_quote(line, bytes_of(restore->path));
@@ -101,6 +103,17 @@ int restore_check_other_run(struct restore *restore)
             "were read");
     restore->was_listed = is_listed;
     return CLI_DONE;
+}
+
+int restore_claim(struct restore *restore)
+{
+    if (!restore->replace)
+        return CLI_DONE;
+    struct buffer line = {};
+    restore_write_command(restore, false, &line);
+    int code = cli_claim_take(&restore->claim, restore->cli, "restore", buffer_bytes(&line));
+    buffer_free(&line);
+    return code;
 }
 
 /* Changes when a primary is added, removed, restarted or promoted, even in a failback. */

@@ -145,7 +145,7 @@ bool client_name_is_slotctl(struct bytes name)
     return bytes_equal(name, BYTES(CLIENT_NAME)) ||
            bytes_start_with(name, BYTES(CLIENT_NAME ":")) ||
            bytes_start_with(name, BYTES(CLIENT_NAME "-letters:")) ||
-           bytes_start_with(name, BYTES(CLIENT_NAME "-restores:")) ||
+           bytes_start_with(name, BYTES(CLIENT_NAME "-writes:")) ||
            bytes_start_with(name, BYTES(CLIENT_NAME "-changes:"));
 }
 

@@ -650,7 +650,7 @@ Test(console_follow, a_primary_may_be_removed_from_the_cluster, CASE_TEST)
 Test(console_follow, a_plain_import_writes_an_open_slot_again_if_its_target_restarts, CASE_TEST)
 {
     struct node *source = node_start_owner("");
-    target = cluster_start(3, 0, "cluster-node-timeout 60000\n");
+    target = cluster_start(3, 0, "cluster-node-timeout 60000\nmaxmemory 0\n");
     struct node *from = target->nodes[2], *to = target->nodes[0];
     node_expect(source, "OK", "MSET {a}1 one {a}2 two");
     node_expect(source, "OK", "SET {c}1 three");
@@ -668,6 +668,24 @@ Test(console_follow, a_plain_import_writes_an_open_slot_again_if_its_target_rest
     node_expect(target->nodes[1], "OK", "CLIENT UNPAUSE");
     expect_end(0, "2 keys written again");
     node_expect(to, "2", "DBSIZE");
+}
+
+/* After the switchover to the second import, the first would delete keys of the clients. */
+Test(console_follow, a_second_import_from_another_machine_is_refused, VARIANT_TEST)
+{
+    struct node *source = node_start("%s", quick_sync);
+    start_single_target();
+    node_expect(source, "OK", "SET key value");
+    start_import(source, "");
+    wait_until_following();
+    const char *again = scratch_printf("XDG_STATE_HOME=%s %s -p %d --yes import %s --replace",
+        scratch_path("other"), console_path(), cluster_first_port(target), node_address(source));
+    cr_expect_eq(
+        shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, "%s 2>&1", again), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("this import is already running"), "%s", slotctl_output);
+    finish_import();
+    cr_expect_eq(
+        shell_run(SLOTCTL_LIMIT_MS, &slotctl_output, "%s 2>&1", again), 0, "%s", slotctl_output);
 }
 
 Test(console_follow, a_stale_open_slot_without_keys_is_no_obstacle, CASE_TEST)

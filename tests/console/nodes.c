@@ -144,7 +144,7 @@ static void config_changes_all_nodes_or_none(void)
     node_expect(last, "OK", "ACL SETUSER default +config|set");
 
     cr_expect_eq(slotctl("-p %d --yes config undo", port), 0, "%s", slotctl_output);
-    node_expect(a, "[maxmemory, 0]", shown);
+    node_expect(a, "[maxmemory, 107374182400]", shown);
     cr_expect_eq(slotctl("-p %d --yes config undo", port), 1, "there is nothing left to undo");
     cr_expect_eq(slotctl("-p %d config set nonsense 1", port), 2, "%s", slotctl_output);
     cr_expect_eq(slotctl("-p %d --yes config set port %d", port, port_reserve()), 2);

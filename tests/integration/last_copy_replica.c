@@ -104,7 +104,7 @@ Test(last_copy_replica, keys_that_a_promoted_replica_had_deleted_are_saved_even_
 
 Test(last_copy_replica, fuller_one_of_two_changed_replicas_wins, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(3, 0, "replica-read-only no\n");
+    struct cluster *cluster = cluster_start(3, 0, "");
     struct node *primary = cluster->nodes[0], *replicas[2];
     cluster_fill(cluster, "k", KEYS);
     for (int i = 0; i < 2; i++) {
@@ -114,6 +114,8 @@ Test(last_copy_replica, fuller_one_of_two_changed_replicas_wins, CASE_TEST)
     }
     cluster_wait_ok(cluster, 20000);
     wait_until(20000, node_in_sync(replicas[0], primary) && node_in_sync(replicas[1], primary));
+    for (int i = 0; i < 2; i++)
+        node_expect(replicas[i], "OK", "CONFIG SET replica-read-only no");
     int lower = strcmp(node_id(replicas[0]), node_id(replicas[1])) > 0; /* it would win a tie */
     node_expect(replicas[lower], "OK", "FLUSHALL");
     node_expect(replicas[!lower], "lib", "FUNCTION LOAD %s",
