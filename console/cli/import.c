@@ -647,18 +647,28 @@ static int import_announce(struct import *import)
     return code == CLI_DONE ? import_announce_room(import) : code;
 }
 
-/* A source is identified by the addresses of its primaries, whichever node the user has named. */
+/* The same for any node of a source cluster. Addresses are a last resort, because they depend on the
+ * machine. */
+static uint64_t import_hash_source(const struct import *import)
+{
+    char address[ADDRESS_TEXT_MAX];
+    uint64_t sum = 0;
+    for (size_t i = 0; i < import->source_count; i++)
+        if (node_id_is_set(&import->ids[i]))
+            sum += crc64(0, import->ids[i].text, NODE_ID_LEN);
+    address_format(address, &import->sources[0]);
+    return sum != 0               ? sum
+           : import->run_ids != 0 ? import->run_ids
+                                  : crc64(0, address, strlen(address));
+}
+
+/* An import of all databases includes database 0. */
 static int import_claim(const struct import *import, struct cli_claim *claim)
 {
     struct buffer identity = {};
-    char address[ADDRESS_TEXT_MAX];
-    uint64_t sum = 0;
-    for (size_t i = 0; i < import->source_count; i++) {
-        address_format(address, &import->sources[i]);
-        sum += crc64(0, address, strlen(address));
-    }
-    buffer_printf(&identity, "%llu %lld %s", (unsigned long long)sum,
-        (long long)import->databases.only, import->match != NULL ? import->match : "*");
+    buffer_printf(&identity, "%llu %lld %s", (unsigned long long)import_hash_source(import),
+        import->databases.only > 0 ? (long long)import->databases.only : 0,
+        import->match != NULL ? import->match : "*");
     int code = cli_claim_take(claim, import->cli, "import", buffer_bytes(&identity));
     buffer_free(&identity);
     return code;
