@@ -9,17 +9,24 @@
 #include <string.h>
 #include <strings.h>
 
-/* "Function ... already exists" is a failure: another library has a function of that name. */
-static bool cli_functions_are_known(const char *error)
+/* Whether the node's error has this text. Its `error` field would cut off a long name. */
+static bool cli_functions_error_has(const struct cli_node *node, const char *text)
 {
-    return strstr(error, "Library '") != NULL && strstr(error, "already exists") != NULL;
+    return reply_is_error(node->reply) && strstr(node->reply->str, text) != NULL;
+}
+
+/* "Function ... already exists" is a failure: another library has a function of that name. */
+static bool cli_functions_are_known(const struct cli_node *node)
+{
+    return cli_functions_error_has(node, "Library '") &&
+           cli_functions_error_has(node, "already exists");
 }
 
 static bool cli_functions_have_conflict(const struct cli_nodes *nodes)
 {
     for (size_t i = 0; i < nodes->count; i++)
-        if (strstr(nodes->items[i].error, "already exists") != NULL &&
-            !cli_functions_are_known(nodes->items[i].error))
+        if (cli_functions_error_has(&nodes->items[i], "already exists") &&
+            !cli_functions_are_known(&nodes->items[i]))
             return true;
     return false;
 }
@@ -156,6 +163,15 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
         const struct cli_node *failed = NULL;
         bool there = false, is_everywhere = false;
         argv[argc] = buffer_bytes(&functions->codes[i]);
+        if (refusal != NULL && !cli_keys_name_fits(cli, argv[argc], 0)) {
+            cli_key_list_add(&refused, 0, cli_functions_name(argv[argc]));
+            error_set(refusal,
+                "function libraries refused: %s; the code is larger than the nodes accept, so "
+                "raise "
+                "proto-max-bulk-len and client-query-buffer-limit",
+                refused.names);
+            continue;
+        }
         const struct cli_node *other =
             !replace && refusal != NULL
                 ? cli_functions_find_other_version(cli, &nodes, argv[argc], &is_everywhere)
@@ -178,7 +194,7 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
             cli_nodes_ask(cli, &nodes, argv, argc + 1);
         }
         for (size_t j = 0; j < nodes.count; j++)
-            if (cli_functions_are_known(nodes.items[j].error))
+            if (cli_functions_are_known(&nodes.items[j]))
                 there = true;
             else if (nodes.items[j].error[0] != '\0' && failed == NULL)
                 failed = &nodes.items[j];

@@ -695,6 +695,19 @@ Test(console_nodes, import_from_a_slow_source_without_pexpiretime_keeps_the_expi
     cr_expect_lt(early, COUNT / 8); /* the source may be preempted between TIME and PTTL */
 }
 
+Test(console_nodes, import_goes_on_after_a_library_that_is_too_large, CASE_TEST)
+{
+    struct node *old = node_start(""), *node = node_start_owner("proto-max-bulk-len 1mb\n");
+    node_expect(old, "OK", "SET key value");
+    node_expect(old, "lib", "FUNCTION LOAD %s",
+        scratch_printf(
+            "#!lua name=lib\nredis.register_function('f', function() end) -- %0*d", 4 << 20, 0));
+    cr_expect_eq(slotctl("-p %d --yes import %s", node_port(node), node_address(old)), 1, "%s",
+        slotctl_output);
+    cr_expect(slotctl_printed("raise proto-max-bulk-len"), "%s", slotctl_output);
+    node_expect(node, "value", "GET key");
+}
+
 Test(console_nodes, import_copies_functions_from_a_source_without_pexpiretime, CASE_TEST)
 {
     struct node *old = node_start_program("redis-server", "rename-command PEXPIRETIME \"\"\n");
