@@ -43,6 +43,24 @@ struct finding_text recovery_backup_command(
     return text;
 }
 
+/* A clause for a replica whose keys may be impossible to restore on its primary; otherwise empty. */
+static struct finding_text recovery_backup_warn_of_format(
+    const struct model *model, const struct model_node *node)
+{
+    struct finding_text text = { "" };
+    int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (index == MODEL_NOBODY)
+        return text;
+    const struct model_node *primary = model->nodes[index];
+    const char *version = model_node_last_version(primary);
+    if (!model_version_reads_node(version, node) || model_node_lacks_types(primary, node))
+        text_print(text.text, sizeof text.text,
+            "; %s runs %s and may reject them, so restoring them may require a primary with the "
+            "replica's version",
+            finding_node_name(model, index).text, version);
+    return text;
+}
+
 /* What the user should know about the copy, in parentheses; or nothing. */
 static void recovery_backup_add_details(
     struct buffer *out, const struct model *model, const struct recovery_holder *holder)
@@ -56,7 +74,7 @@ static void recovery_backup_add_details(
     else if (model_node_is_loading(node))
         buffer_append_text(out, " (now, while it is still loading them)");
     else if (holder->place == RECOVERY_IN_MEMORY && node->figures_at != 0)
-        buffer_printf(out, " (%s%s%s%s%s)", format_keys(&keys, node->figures.keys),
+        buffer_printf(out, " (%s%s%s%s%s%s)", format_keys(&keys, node->figures.keys),
             holder->has_moved ? ", which its next synchronization will delete" : "",
             recovery_backup_warn_of_save(model, holder->node),
             model_node_has_disk_error(node) || node->has_unsaved_conf
@@ -64,7 +82,8 @@ static void recovery_backup_add_details(
                 : "",
             strcmp(node->settings.values[SETTING_SERVE_STALE], "no") == 0
                 ? "; SAVE requires replica-serve-stale-data yes"
-                : "");
+                : "",
+            recovery_backup_warn_of_format(model, node).text);
     else if (holder->place == RECOVERY_ON_DISK && recovery_disk_of(node) == RECOVERY_DISK_EMPTY)
         buffer_append_text(out, " (if it has an RDB file)");
     else if (holder->place == RECOVERY_ON_DISK && last > 0)

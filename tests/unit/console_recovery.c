@@ -781,3 +781,13 @@ Test(console_recovery, only_redis_7_and_later_read_the_files_of_slotd)
     cr_expect(model_version_reads("redis 7.0.15", "slotd 0.1.0"));
     cr_expect(model_version_reads("slotd 0.1.0", "redis 6.2.6"));
 }
+
+Test(console_recovery, a_backup_that_the_primary_may_reject_is_named_as_such)
+{
+    int primary = fake_cluster_find(model, 7001), replica = fake_cluster_find(model, 7005);
+    cr_expect_null(strstr(recovery_backup_describe_memory(model, replica).text, "may reject"));
+    strcpy(model->nodes[primary]->figures.version, "redis 7.0.15");
+    strcpy(model->nodes[replica]->figures.version, "valkey 9.1.0");
+    cr_expect_not_null(strstr(recovery_backup_describe_memory(model, replica).text,
+        "7001 runs redis 7.0.15 and may reject"));
+}
