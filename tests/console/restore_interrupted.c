@@ -25,7 +25,8 @@ static void killed_restore_continues(void)
 {
     enum { KEYS = 20000 };
     struct cluster *source = cluster_start(3, 0, "%s", at_once);
-    struct cluster *target = cluster_start(4, 1, "cluster-node-timeout 30000\n%s", at_once);
+    struct cluster *target =
+        cluster_start(4, 1, "cluster-node-timeout 30000\nmaxmemory 0\n%s", at_once);
     struct node *primary = target->nodes[3], *replica = cluster_replica_of(target, primary);
     int port = cluster_first_port(target), status;
     cluster_fill(source, "key:", KEYS);

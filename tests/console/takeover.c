@@ -405,7 +405,8 @@ Test(console_takeover, keys_of_a_running_script_are_not_missing_on_the_replica, 
 /* Each write is long enough to have created more keys than the replica is missing. */
 Test(console_takeover, writes_do_not_hide_that_a_replica_is_incomplete, CASE_TEST)
 {
-    struct cluster *cluster = cluster_start(1, 1, "");
+    /* A slotd replica would report the flush itself. */
+    struct cluster *cluster = cluster_start_mixed(3, 1, 1, "repl-diskless-sync-delay 0\n");
     struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
     cluster_fill(cluster, "key:", 100);
     wait_until(20000, node_in_sync(replica, primary));
