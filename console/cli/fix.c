@@ -512,7 +512,7 @@ static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
         return cli_fail(cli, CLI_PROBLEM, "%u finding%s left; see above", fix.failed,
             fix.failed == 1 ? " is" : "s are");
     fix_print_end(&fix);
-    if (fix.lost && fix.done == 0 && arguments->count == 0 && !is_resumed)
+    if (fix.lost && fix.done == 0 && !is_resumed)
         return cli_fail(
             cli, CLI_PROBLEM, "the report of a loss stays until you run slotctl check --dismiss");
     return cli->may_have_lost_keys && !is_resumed

@@ -96,6 +96,30 @@ bool majority_endangers_others(
     return endangers && majority_advise(model, &risk, primary, first);
 }
 
+struct finding_text majority_describe_unchecked(const struct model *model, int primary)
+{
+    struct finding_text text = { "" };
+    if (model->nodes[primary]->slot_count == 0 || !model_node_is_lost(model->nodes[primary]))
+        return text;
+    for (int i = 0; i < (int)model->node_count && text.text[0] == '\0'; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (i == primary || node->slot_count == 0 || !model_node_is_lost(node) ||
+            takeover_count_missing_votes(model, node) != 1)
+            continue;
+        struct recovery recovery = recovery_find(model, i, MODEL_NOBODY);
+        if (recovery.replica == MODEL_NOBODY || recovery.lost_replica == MODEL_NOBODY ||
+            !takeover_may_stand(model->nodes[recovery.replica]))
+            continue;
+        text_print(text.text, sizeof text.text,
+            "this restores the majority, so %s may be elected in place of %s. Its sibling %s "
+            "doesn't answer, and would lose any last writes that only it has: if you can, bring it "
+            "back or copy its files first",
+            finding_node_name(model, recovery.replica).text, finding_node_name(model, i).text,
+            finding_node_name(model, recovery.lost_replica).text);
+    }
+    return text;
+}
+
 /* If several shards are at risk, no order may be safe: each can restore the majority. */
 bool majority_advise(
     const struct model *model, const struct majority_risk *risk, int primary, struct error *first)

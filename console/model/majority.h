@@ -21,6 +21,9 @@ struct majority_risk majority_find_risk(const struct model *model);
  * majority_advise does. */
 bool majority_endangers_others(
     const struct model *model, int primary, const struct slot_set *accepted, struct error *first);
+/* A warning if replacing this primary would let another shard elect a replica whose sibling is down,
+ * so that the two can't be compared; otherwise the text is empty. */
+struct finding_text majority_describe_unchecked(const struct model *model, int primary);
 /* Sets `first` to what to do before this lost primary's shard is recovered, whichever step restores
  * the majority. False: no other shard is at risk. */
 bool majority_advise(

@@ -279,6 +279,9 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan_add_loss(plan, "Another shard may lose keys.");
             plan_note(plan, "it is safer to %s", first.text);
         }
+        struct finding_text unchecked = majority_describe_unchecked(model, primary);
+        if (!endangers && unchecked.text[0] != '\0')
+            plan_note(plan, "warning: %s", unchecked.text);
         int rival = majority_find_cut_off_replica(model, primary);
         if (rival != MODEL_NOBODY) {
             plan_add_loss(

@@ -103,6 +103,7 @@ static void expect_late_takeover_to_be_reported(bool has_aof)
     cluster_fill(cluster, "{b}new", MORE_KEYS);
     expect_found(port, "keys-lost", "problem", "has lost 900 of 900 keys");
     cr_expect_eq(slotctl("-p %d --yes fix", port), 1, "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes fix slots-not-served", port), 1, "%s", slotctl_output);
     slotctl("-p %d check --dismiss", port);
     node_kill(primary);
     node_restart(replica);

@@ -330,3 +330,14 @@ Test(console_recovery_order, a_redis_target_that_has_died_is_not_started_again)
     down = fake_cluster_finding(model, "node-down");
     cr_expect(strstr(down->advice, "resume 3 --forget"), "%s", down->advice);
 }
+
+Test(console_recovery_order, a_takeover_warns_of_an_election_beside_a_sibling_that_is_down)
+{
+    int other = fake_cluster_find(model, 7002);
+    fake_cluster_silence(model, 7001);
+    fake_cluster_silence(model, 7002);
+    cr_expect_str_eq(majority_describe_unchecked(model, other).text, "");
+    fake_cluster_silence(model, 7004);
+    cr_expect_not_null(strstr(majority_describe_unchecked(model, other).text,
+        "7005 may be elected in place of 7001. Its sibling 7004"));
+}
