@@ -178,7 +178,7 @@ enum move_verdict move_record_judge(
                move_record_looks_wiped(shortfall, evicted)) {
         error_set(text,
             "most keys in a slot disappeared during the move from %s to %s. This is harmless only "
-            "if clients removed them with a multi-key command such as DEL",
+            "if clients deleted them",
             source, target);
     } else if (move_record_is_explained(shortfall, evicted)) {
         error_set(text, "%s has %s fewer than %s sent, in %s: %s", target, keys.text, source,

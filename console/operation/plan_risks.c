@@ -460,8 +460,8 @@ static bool plan_risks_check_target(struct plan *plan, const struct model *model
             finding_node_name(model, move->to).text);
     return model->nodes[move->to]->hidden_keys <= 0 ||
            error_set(error,
-               "%s has hidden keys, which may be outdated copies of these slots, and would become "
-               "visible; slotctl check shows how to merge or discard them",
+               "%s has hidden keys, which would become visible. They may be outdated, but they may "
+               "also be the only copy, so first run slotctl check",
                finding_node_name(model, move->to).text);
 }
 
@@ -521,6 +521,23 @@ static void plan_risks_note_losses(struct plan *plan, const struct model *model)
         plan_note(plan, "warning: %s", open_slots_describe_lost_target(model, &target).text);
 }
 
+/* A source that doesn't report a slot as migrating accepts the deletion of keys that have left. */
+static void plan_risks_note_half_open(
+    struct plan *plan, const struct model *model, const struct plan_build_move *move)
+{
+    static const char risk[] = "any key that had already moved will reappear";
+    if (!move->step->resumed || move->step->left_behind ||
+        model->nodes[move->to]->figures.keys == 0)
+        return;
+    for (unsigned slot = 0; slot < SLOT_COUNT && strstr(plan->notes, risk) == NULL; slot++)
+        if (slot_set_has(move->step->slots, slot) && model->slots[slot].owner == move->from &&
+            model->slots[slot].migrating_to == MODEL_NOBODY)
+            plan_note(plan,
+                "warning: %s doesn't report slot %u as migrating, as happens after a failover of "
+                "Redis. In such a slot, %s, even if a client has deleted it since",
+                finding_node_name(model, move->from).text, slot, risk);
+}
+
 bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct error *error)
 {
     plan_risks_note_losses(plan, model);
@@ -550,6 +567,7 @@ bool plan_risks_check_moves(struct plan *plan, const struct model *model, struct
                 "warning: %s already had keys in these slots before the move. They may be "
                 "outdated, so deleted keys can reappear",
                 finding_node_name(model, to).text);
+        plan_risks_note_half_open(plan, model, &move);
         plan_risks_note_absent_replicas(plan, model, to);
         plan_risks_note_lost_replica(plan, model, to);
     }

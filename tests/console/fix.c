@@ -1025,3 +1025,20 @@ Test(console_fix, keys_return_to_two_sources_that_have_failed_over_on_redis, LON
     for (int i = 0; i < 2; i++)
         node_expect(successors[i], "v", "GET %s", keys[i]);
 }
+
+Test(console_fix, a_plan_warns_if_the_source_has_forgotten_an_open_slot, CASE_TEST)
+{
+    struct cluster *cluster = start_cluster("");
+    struct node *owner = cluster->nodes[0], *other = cluster->nodes[1];
+    const char *plan = scratch_printf(
+        "-p %d --dry-run reshard --to %d --range 15495", node_port(owner), node_port(other));
+    node_expect(owner, "OK", "MSET {a}:moved 1 {a}:left 1");
+    node_expect(other, "OK", "CLUSTER SETSLOT 15495 IMPORTING %s", node_id(owner));
+    node_expect(owner, "OK", "CLUSTER SETSLOT 15495 MIGRATING %s", node_id(other));
+    node_expect(owner, "OK", "MIGRATE 127.0.0.1 %d {a}:moved 0 10000", node_port(other));
+    cr_expect_eq(slotctl("%s", plan), 0, "%s", slotctl_output);
+    cr_expect_not(slotctl_printed("will reappear"), "%s", slotctl_output);
+    node_expect(owner, "OK", "CLUSTER SETSLOT 15495 STABLE");
+    cr_expect_eq(slotctl("%s", plan), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("will reappear"), "%s", slotctl_output);
+}
