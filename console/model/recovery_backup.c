@@ -27,7 +27,9 @@ static const char recovery_backup_save_warning[] = "; copy its files before SAVE
 const char *recovery_backup_warn_of_save(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
-    bool may_differ = node->figures.has_no_offset || !guard_check_save(model, index, NULL) ||
+    bool has_synced = node->figures.link_up || node->figures.link_down_for >= 0;
+    bool may_differ = (!has_synced && recovery_may_have_unloaded_rdb(node)) ||
+                      node->figures.has_no_offset || !guard_check_save(model, index, NULL) ||
                       model_node_may_load_diskless(node);
     return may_differ ? recovery_backup_save_warning : "";
 }

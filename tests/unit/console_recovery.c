@@ -3,6 +3,7 @@
 #include "console/model/build.h"
 #include "console/model/capacity.h"
 #include "console/model/format.h"
+#include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
 #include "console/operation/plan_failover.h"
 #include "console/operation/plan_remove.h"
@@ -790,4 +791,22 @@ Test(console_recovery, a_backup_that_the_primary_may_reject_is_named_as_such)
     strcpy(model->nodes[replica]->figures.version, "valkey 9.1.0");
     cr_expect_not_null(strstr(recovery_backup_describe_memory(model, replica).text,
         "7001 runs redis 7.0.15 and may reject"));
+}
+
+Test(console_recovery, save_is_not_advised_over_an_rdb_file_that_a_replica_has_not_loaded)
+{
+    int replica = fake_cluster_find(model, 7005);
+    setting_keep(&model->nodes[replica]->settings, BYTES("repl-diskless-load"), BYTES("disabled"));
+    for (int has_synced = 0; has_synced <= 1; has_synced++) {
+        fake_cluster_say(model, 7005,
+            scratch_printf(
+                "role:slave\r\nmaster_link_status:down\r\naof_enabled:1\r\nrdb_saves:0\r\n"
+                "master_link_down_since_seconds:%d\r\nslave_repl_offset:500\r\n"
+                "db0:keys=90,expires=0\r\n",
+                has_synced ? 5 : -1));
+        fake_cluster_update(model);
+        struct recovery_backup backup = recovery_backup_describe_memory(model, replica);
+        cr_expect_eq(
+            strstr(backup.text, "before SAVE overwrites") == NULL, has_synced, "%s", backup.text);
+    }
 }
