@@ -307,9 +307,10 @@ static bool plan_rejoin_refuse_lost_replica(
         "can't sync from it, bring the replica back, and promote it with slotctl failover --force. "
         "Only then start the node and repeat this command, even if slotctl check offers a restart",
         finding_node_name(rejoin->model, replica).text, name.text,
-        lacks_keys ? "If neither the replica nor the primary's old files can be recovered"
-                   : "If the replica is gone, has lost its nodes.conf, or failed before the node's "
-                     "data was last saved");
+        lacks_keys
+            ? "If neither the replica nor the primary's old files can be recovered"
+            : "If the replica is gone, failed before the node's data was last saved, or has lost "
+              "its nodes.conf and has no more keys (if it has more, replace it first)");
 }
 
 /* Nothing shows which is newer: the node's files may be complete or old, and the replica that
@@ -470,7 +471,8 @@ static bool plan_rejoin_for_primary(const struct rejoin *rejoin, int primary)
     if (!rejoin->accepts_loss)
         return error_set(rejoin->error,
             "the primary %s doesn't answer, and may have newer keys: start it, and repeat this "
-            "command. If it is gone, make sure that it isn't running, and add --accept-loss: %s "
+            "command. If it has lost its nodes.conf and has more keys, replace it first. If it is "
+            "gone, make sure that it isn't running, and add --accept-loss: %s "
             "then serves its slots with the %s that it has loaded",
             lost.text, name.text, format_keys(&keys, count));
     struct rejoin instead = *rejoin;
