@@ -212,6 +212,11 @@ static enum lack lost_data_compare(const struct lost_data_question *question, in
     return question->unseen_offset > end ? LACK_PERHAPS : LACK_NO;
 }
 
+int64_t lost_data_guess_last_write(int64_t offset)
+{
+    return MAX(offset - LOST_DATA_CONTROL_BYTES, 1);
+}
+
 /* For a primary that has started with an append-only file. */
 static enum lack lost_data_judge_aof(struct bytes info, const struct lost_data_question *question,
     const struct lost_data_answer *answer, bool is_recent)

@@ -79,6 +79,9 @@ bool lost_data_check(struct primary_socket *socket, const struct lost_data_quest
 bool lost_data_may_have_started_empty(
     const struct lost_data_question *question, const struct stream_position *answer);
 
+/* Where the last write probably ended, if the data came from a snapshot at this offset. */
+int64_t lost_data_guess_last_write(int64_t offset);
+
 /* Whether this node has had JSON documents, and its primary can't store any. Any thread. */
 bool lost_data_primary_lacks_documents(void);
 

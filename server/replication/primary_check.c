@@ -83,8 +83,10 @@ static void primary_check_note_unseen(struct primary_link *link)
     if (offset == link->last.offset)
         return;
     link->stream.applier.written_offset = 0;
-    link->unseen_offset = offset == data_set_aof_offset() ? data_set_aof_last_write() : offset;
-    primary_link_set_last_write(link->unseen_offset);
+    bool is_known = offset == data_set_aof_offset();
+    link->unseen_offset = is_known ? data_set_aof_last_write() : offset;
+    primary_link_set_last_write(
+        is_known ? link->unseen_offset : lost_data_guess_last_write(offset));
 }
 
 static void primary_check_log_doubt(enum lost_data lost, int64_t left_ms, const struct error *why)

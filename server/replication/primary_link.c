@@ -257,7 +257,7 @@ static enum end primary_link_full_sync(struct primary_link *link,
         link->stream.applier.written_offset = 0;
         link->stream.write_epoch = 0;
         link->unseen_offset = answer->offset;
-        primary_link_set_last_write(link->unseen_offset);
+        primary_link_set_last_write(lost_data_guess_last_write(answer->offset));
         applier_reset(&link->stream.applier, database >= 0 ? database : 0);
         link->stream.is_first_awaited = link->socket.input.len == 0;
         primary_link_set_connected(link);

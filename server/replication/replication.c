@@ -136,7 +136,7 @@ static uint64_t replication_find_diverged_offset(int64_t offset)
     if (!journal_has_diverged(journal) || offset <= 1)
         return 0;
     int64_t written = primary_link_last_write();
-    if (written <= 1 || written > offset)
+    if (written <= 0 || written > offset)
         written = offset;
     struct journal_divergence divergence = journal_divergence(journal);
     double keys = (double)data_set_count_keys();

@@ -50,7 +50,7 @@ Test(last_copy_replica, only_evictions_since_the_last_full_sync_count_against_a_
 }
 
 /* The complete replica misses some PINGs, so it has the lower offset. */
-Test(last_copy_replica, complete_replica_wins_against_one_that_has_evicted_keys)
+static void expect_complete_replica_to_win(bool restarts)
 {
     struct cluster *cluster =
         cluster_start(3, 0, "repl-ping-replica-period 1\ncluster-replica-validity-factor 0\n");
@@ -69,9 +69,25 @@ Test(last_copy_replica, complete_replica_wins_against_one_that_has_evicted_keys)
     node_expect(replicas[0], "OK",
         "CONFIG SET replica-ignore-maxmemory no maxmemory-policy volatile-random maxmemory 1");
     wait_until(20000, node_info_number(replicas[0], "evicted_keys") == 1);
+    if (restarts) {
+        node_expect(replicas[0], "OK", "SAVE");
+        node_kill(replicas[0]);
+        node_restart(replicas[0]);
+        wait_until(20000, node_in_sync(replicas[0], primary));
+    }
     node_kill(primary);
     wait_until(20000, node_has_role(replicas[0], "master") || node_has_role(replicas[1], "master"));
     cr_expect(node_has_role(replicas[1], "master"));
+}
+
+Test(last_copy_replica, complete_replica_wins_against_one_that_has_evicted_keys)
+{
+    expect_complete_replica_to_win(false);
+}
+
+Test(last_copy_replica, complete_replica_wins_even_if_the_other_has_restarted_since, CASE_TEST)
+{
+    expect_complete_replica_to_win(true);
 }
 
 Test(last_copy_replica, keys_that_a_promoted_replica_had_deleted_are_saved_even_after_its_restart)
