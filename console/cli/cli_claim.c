@@ -32,7 +32,9 @@ static int cli_claim_look(struct cli_claim *claim)
                 return cli_fail(claim->cli, CLI_PROBLEM,
                     "nothing was written, because this %s is already running, or waiting for "
                     "confirmation, in another slotctl: %.*s, connected from %.*s\n"
-                    "if that process is gone, close its connections with CLIENT KILL",
+                    "two runs that start at the same moment can both stop: then repeat the "
+                    "command. If "
+                    "that process is gone, close its connections with CLIENT KILL",
                     claim->command, BYTES_SHOWN(process, 100), BYTES_SHOWN(peer.address, 60));
             }
         }

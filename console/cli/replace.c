@@ -14,6 +14,7 @@
 #include "console/model/clocks.h"
 #include "console/model/guard.h"
 #include "console/model/poll.h"
+#include "console/model/recovery.h"
 #include "console/model/replica_json.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/operation_about.h"
@@ -32,6 +33,7 @@ struct replacement {
     bool accepts_loss;      /* see plan_rejoin and plan_remove_check_members */
     bool is_idle;           /* the old node is a running primary without slots */
     bool keeps_keys;        /* the user has confirmed that a returning node serves its slots */
+    bool has_warned_of_rdb; /* a returning node is planned more than once */
 };
 
 /* Whether the new node is already a member of the old one's shard. */
@@ -357,6 +359,16 @@ static int replace_plan_return(struct replacement *replacement, struct plan *pla
     int old = model_find_id(model, &replacement->old);
     if (old == MODEL_NOBODY)
         return cli_fail(cli, CLI_PROBLEM, "the old node has left the cluster");
+    int node = model_find_address(model, &replacement->address);
+    if (node != MODEL_NOBODY && recovery_may_have_newer_rdb(model->nodes[node]) &&
+        !replacement->has_warned_of_rdb) {
+        replacement->has_warned_of_rdb = true;
+        cli_announce(cli, /* refusals advise SAVE or FLUSHALL, so they need this, too */
+            "warning: before anything else, copy the RDB file of %s, if there is one. The node "
+            "didn't load it at startup, so it may have other keys, and SAVE, FLUSHALL or a full "
+            "sync would overwrite it",
+            finding_node_name(model, node).text);
+    }
     return plan_rejoin(model, old, &replacement->address, replacement->accepts_loss, plan, &error)
                ? CLI_DONE
                : cli_fail(cli, CLI_PROBLEM, "%s", error.text);

@@ -52,10 +52,14 @@ static void findings_advise_removal(struct finding *finding, const struct model 
             command.text, finding->name, command.text, finding->name);
         return;
     }
+    bool ignores_rdb =
+        node->last_seen.saving == MODEL_SAVES_AOF && !recovery_may_run(model, node, "slotd");
     finding_advise(finding,
-        "if it was restarted without its nodes.conf, add it again: %s replace %s HOST:PORT; if it "
+        "if it was restarted without its nodes.conf, %sadd it again: %s replace %s HOST:PORT; if "
+        "it "
         "is gone for good: %s remove %s",
-        command.text, finding->name, command.text, finding->name);
+        ignores_rdb ? "copy its RDB file if it has one, and " : "", command.text, finding->name,
+        command.text, finding->name);
 }
 
 static const char findings_restore_advice[] =

@@ -45,6 +45,12 @@ bool recovery_may_have_unloaded_rdb(const struct model_node *node)
            !recovery_has_rdb(node);
 }
 
+bool recovery_may_have_newer_rdb(const struct model_node *node)
+{
+    return !model_node_is_slotd(node) && !node->figures.link_up &&
+           node->figures.link_down_for < 0 && recovery_may_have_unloaded_rdb(node);
+}
+
 enum recovery_disk recovery_disk_of(const struct model_node *node)
 {
     enum model_saving saving = model_node_saving(node);

@@ -220,6 +220,9 @@ bool recovery_awaits_first_save(const struct model_node *node);
 /* Whether it may have an RDB file that it has neither loaded nor replaced: a node with an
  * append-only file loads only that. */
 bool recovery_may_have_unloaded_rdb(const struct model_node *node);
+/* The same for a Redis or Valkey node that hasn't synchronized since its start. If its append-only
+ * file was cut short, only the RDB file has the lost keys. slotd sets that file aside. */
+bool recovery_may_have_newer_rdb(const struct model_node *node);
 enum recovery_disk recovery_disk_of(const struct model_node *node);
 /* Whether the process of a node that doesn't answer may still exist. Once the listen queue of a
  * process that hangs is full, it can't be distinguished from a host that is down. */

@@ -27,10 +27,8 @@ static const char recovery_backup_save_warning[] = "; copy its files before SAVE
 const char *recovery_backup_warn_of_save(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
-    bool has_synced = node->figures.link_up || node->figures.link_down_for >= 0;
-    bool may_differ = (!has_synced && recovery_may_have_unloaded_rdb(node)) ||
-                      node->figures.has_no_offset || !guard_check_save(model, index, NULL) ||
-                      model_node_may_load_diskless(node);
+    bool may_differ = recovery_may_have_newer_rdb(node) || node->figures.has_no_offset ||
+                      !guard_check_save(model, index, NULL) || model_node_may_load_diskless(node);
     return may_differ ? recovery_backup_save_warning : "";
 }
 
@@ -280,12 +278,30 @@ static bool recovery_backup_concerns_diskless_load(
     return false;
 }
 
+/* Advice to save or promote a replica in the finding's shard leads to a new RDB file there. */
+static void recovery_backup_protect_replicas(const struct model *model, struct finding *finding)
+{
+    int about =
+        node_id_is_set(&finding->node) ? model_find_id(model, &finding->node) : MODEL_NOBODY;
+    if (about == MODEL_NOBODY || strstr(finding->advice, recovery_backup_save_warning) != NULL ||
+        (strstr(finding->advice, "un SAVE") == NULL &&
+            strstr(finding->advice, " failover ") == NULL))
+        return;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->replica && node->shard == model->nodes[about]->shard &&
+            recovery_may_have_newer_rdb(node))
+            recovery_backup_advise_on_unloaded_rdb(finding, model, i);
+    }
+}
+
 void recovery_backup_protect_files(const struct model *model, struct findings *findings)
 {
     struct finding_text holders = guard_name_protected_nodes(model);
     for (size_t i = 0; i < findings->total; i++) {
         struct finding *finding = findings->items[i];
         char advice[sizeof finding->advice];
+        recovery_backup_protect_replicas(model, finding);
         if (strstr(finding->advice, "un SAVE") == NULL)
             continue;
         memcpy(advice, finding->advice, sizeof advice);

@@ -191,6 +191,14 @@ static struct finding_text plan_failover_describe_gap(
     return text;
 }
 
+static void plan_failover_note_unloaded_rdb(struct plan *plan, int node)
+{
+    plan_note(plan,
+        "first copy the RDB file of %s, if there is one: it may contain missing keys, and will be "
+        "overwritten",
+        plan->nodes[node].name);
+}
+
 /* Whether clients have written to a primary since it loaded its files. Redis and Valkey also count
  * the commands of an append-only file as changes. */
 static bool plan_failover_has_new_writes(const struct model_node *primary)
@@ -331,10 +339,9 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         }
         if (recovery_is_last_copy(model, replica) &&
             recovery_may_have_unloaded_rdb(model->nodes[primary]))
-            plan_note(plan,
-                "first copy the RDB file of %s, if there is one: it may contain missing keys, and "
-                "will be overwritten",
-                plan->nodes[from].name);
+            plan_failover_note_unloaded_rdb(plan, from);
+        if (recovery_may_have_newer_rdb(model->nodes[replica]))
+            plan_failover_note_unloaded_rdb(plan, to);
         if (recovery.other_count > 0)
             plan_note(plan, "first %s",
                 recovery_backup_describe(model, recovery.others, recovery.other_count).text);

@@ -308,7 +308,8 @@ static bool plan_rejoin_refuse_lost_replica(
         "Only then start the node and repeat this command, even if slotctl check offers a restart",
         finding_node_name(rejoin->model, replica).text, name.text,
         lacks_keys
-            ? "If neither the replica nor the primary's old files can be recovered"
+            ? "If the replica has only lost its nodes.conf, replace it first. If neither it nor "
+              "the primary's old files can be recovered"
             : "If the replica is gone, failed before the node's data was last saved, or has lost "
               "its nodes.conf and has no more keys (if it has more, replace it first)");
 }

@@ -566,3 +566,25 @@ static void the_empty_slots_of_a_node_with_a_new_id_are_no_loss(void)
     cr_expect_eq(cluster_count_wrong(cluster, "key:", KEYS), 0);
 }
 TEST_BOTH(console_nodes_conf, the_empty_slots_of_a_node_with_a_new_id_are_no_loss, CASE_TEST)
+
+/* The append-only file has lost all keys, so only the RDB file has them. */
+Test(console_nodes_conf, replace_names_the_rdb_file_that_redis_has_not_loaded, CASE_TEST)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(3, 1, 1, "appendonly yes\nrepl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    const char *id = scratch_printf("%s", node_id(replica));
+    int port = node_port(primary);
+    cluster_fill(cluster, "k", 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_expect(replica, "OK", "SAVE");
+    slotctl("-p %d check", port);
+    node_kill(replica);
+    cr_assert_eq(
+        shell_run(5000, NULL, "cd %s && rm -r nodes.conf appendonlydir", node_folder(replica)), 0);
+    node_restart(replica);
+    wait_until(
+        30000, (slotctl("-p %d check", port), slotctl_printed("copy its RDB file if it has")));
+    slotctl("-p %d --dry-run replace %s %s", port, id, node_address(replica));
+    cr_expect(slotctl_printed("before anything else, copy the RDB file"), "%s", slotctl_output);
+}
