@@ -442,6 +442,16 @@ static void fix_leave_effects(struct fix *fix)
     }
 }
 
+static void fix_print_emptied(const struct fix *fix, const char *start)
+{
+    if (fix->emptied > 0 && !fix->cli->options.dry_run)
+        cli_print(fix->cli,
+            "%sno keys were found for %u of the slots that had no owner: any keys that they "
+            "contained are lost%s\n",
+            start, fix->emptied,
+            fix->lost && fix->done > 1 ? ". See above for other possible losses" : "");
+}
+
 static void fix_print_end(const struct fix *fix)
 {
     const struct findings *findings = &fix->cli->model->findings;
@@ -452,11 +462,7 @@ static void fix_print_end(const struct fix *fix)
         others |= finding->severity != FINDING_NOTE && !fix_is_loss(finding);
     }
     if (fix->emptied > 0 && !fix->cli->options.dry_run)
-        cli_print(fix->cli,
-            "the repairs are done, but no keys were found for %u of the slots that had no owner: "
-            "any keys that they contained are lost%s\n",
-            fix->emptied,
-            fix->lost && fix->done > 1 ? ". See above for other possible losses" : "");
+        fix_print_emptied(fix, "the repairs are done, but ");
     else if (fix->done > 0)
         cli_print(fix->cli, "%s\n",
             fix->cli->options.dry_run ? "nothing was changed: this is what fix would do"
@@ -506,6 +512,8 @@ static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
         fix_leave_effects(&fix);
     fix_print_losses(&fix);
     cli_set(cli, "repairs", fix.repairs);
+    if (code != CLI_DONE || fix.failed > 0)
+        fix_print_emptied(&fix, "");
     if (code != CLI_DONE)
         return code;
     if (fix.failed > 0)

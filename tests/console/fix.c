@@ -1042,3 +1042,13 @@ Test(console_fix, a_plan_warns_if_the_source_has_forgotten_an_open_slot, CASE_TE
     cr_expect_eq(slotctl("%s", plan), 0, "%s", slotctl_output);
     cr_expect(slotctl_printed("will reappear"), "%s", slotctl_output);
 }
+
+Test(console_fix, empty_slots_are_reported_even_if_a_finding_is_left, CASE_TEST)
+{
+    struct cluster *cluster = start_cluster("maxmemory 0\n"); /* nothing-saved has no repair */
+    struct node *owner = cluster->nodes[0];
+    node_expect(owner, "OK", "SET {a}:key value");
+    node_expect(owner, "OK", "CLUSTER DELSLOTS 15494");
+    cr_expect_eq(slotctl("-p %d fix --yes", node_port(owner)), 1, "%s", slotctl_output);
+    cr_expect(slotctl_printed("no keys were found for 1 of the slots"), "%s", slotctl_output);
+}
