@@ -100,6 +100,12 @@ int cli_room_announce(struct cli_room *room, double certain)
     int code = cli_room_check_clocks(room);
     if (code != CLI_DONE)
         return code;
+    const struct model_node *unread = model_find_unread_primary(cli->model);
+    if (unread != NULL)
+        cli_announce(cli,
+            "warning: %s doesn't answer INFO, so slotctl can't notice if it restarts or is flushed "
+            "meanwhile. Compare the number of keys afterwards, or use a user who may run INFO",
+            finding_node_name(cli->model, model_find_id(cli->model, &unread->id)).text);
     json_decref(room->confirmed);
     room->confirmed = json_object();
     for (int i = 0; i < (int)cli->model->node_count; i++) {

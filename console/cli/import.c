@@ -218,25 +218,11 @@ static void import_check_count(struct import *import, const struct cli_keys *sca
     import_keep_failure(import, error.text);
 }
 
-/* A primary of this cluster whose keys and process are unknown; or NULL. */
-static const struct model_node *import_find_unread_primary(const struct model *model)
-{
-    for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i]->slot_count > 0 && model->nodes[i]->run_id[0] == '\0')
-            return model->nodes[i];
-    return NULL;
-}
-
-static bool import_may_have_keys(const struct model *model)
-{
-    return model->keys > 0 || import_find_unread_primary(model) != NULL;
-}
-
 /* Copies all keys, again if some may have been missed. `total` gets the sums. Without --follow,
  * clients may be using this cluster, so no key is overwritten twice. */
 static void import_copy_attempts(struct import *import, struct cli_keys *total)
 {
-    bool had_keys = import_may_have_keys(import->cli->model);
+    bool had_keys = model_may_have_keys(import->cli->model);
     int64_t lasting = import->lasting;
     for (int attempt = 1;; attempt++) {
         struct cli_keys keys;
@@ -610,7 +596,7 @@ static int import_announce(struct import *import)
             "%u slots are not served, so their keys can't be written; slotctl check shows the "
             "cause",
             SLOT_COUNT - cli->model->served);
-    const struct model_node *unread = import_find_unread_primary(cli->model);
+    const struct model_node *unread = model_find_unread_primary(cli->model);
     if (import->follow && unread != NULL)
         return cli_fail(cli, CLI_PROBLEM,
             "%s doesn't answer INFO, so --follow could overwrite its keys, or miss its restart. "
@@ -619,7 +605,7 @@ static int import_announce(struct import *import)
     if (import->follow && !import->replace && cli->model->keys > 0)
         return import_refuse_to_follow(import);
     import->was_restarted = import_source_was_restarted(import);
-    if (import->replace && !import->room.accepted && import_may_have_keys(cli->model) &&
+    if (import->replace && !import->room.accepted && model_may_have_keys(cli->model) &&
         import->was_restarted)
         return cli_fail(cli, CLI_PROBLEM,
             "an earlier import is unfinished (see slotctl resume), and its source has since been "

@@ -110,7 +110,7 @@ static bool restore_check_key(struct restore *restore, const struct restore_file
     memory = rdb_skip_memory(&input->reader) - memory + key->name.len;
     restore->room.bytes[slot_of_key(key->name)] += (int64_t)memory;
     restore->room.expiring |= key->expiry != RDB_NO_EXPIRY;
-    if (restore->cli->model->keys != 0 || database != 0) /* `keys` are those of database 0 */
+    if (database != 0 || model_may_have_keys(restore->cli->model))
         cli_keys_look_for(&restore->there, database, key->name);
     return true;
 }

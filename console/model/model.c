@@ -198,6 +198,19 @@ int64_t model_misplaced_keys(const struct model *model, const struct model_node 
     return primary != NULL ? model_count_misplaced(primary, replica) : 0;
 }
 
+const struct model_node *model_find_unread_primary(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->slot_count > 0 && model->nodes[i]->run_id[0] == '\0')
+            return model->nodes[i];
+    return NULL;
+}
+
+bool model_may_have_keys(const struct model *model)
+{
+    return model->keys > 0 || model_find_unread_primary(model) != NULL;
+}
+
 bool model_are_full_caches(const struct model_figures *primary, const struct model_figures *replica)
 {
     return primary->evicted > 0 && replica->evicted > 0 && primary->memory_max > 0 &&

@@ -187,6 +187,9 @@ int64_t model_last_seen_age(const struct model *model, const struct model_node *
  * of all its other slots, and then follows the new primary without copying its data. 0: none, or
  * not known. */
 int64_t model_missing_keys(const struct model *model, const struct model_node *replica);
+/* A primary whose keys and process are unknown, because its INFO has never been read; or NULL. */
+const struct model_node *model_find_unread_primary(const struct model *model);
+bool model_may_have_keys(const struct model *model);
 /* The same, from the figures of both nodes, which may be from different moments. */
 int64_t model_missing_between(
     const struct model_figures *primary, const struct model_figures *replica);

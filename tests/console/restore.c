@@ -619,3 +619,19 @@ Test(console_restore, an_import_warns_if_no_replica_has_the_keys, CASE_TEST)
     node_integer(cluster->nodes[0], "CLIENT KILL TYPE replica");
     cr_expect(slotctl("%s", line) == 0 && slotctl_printed("no replica of"), "%s", slotctl_output);
 }
+
+Test(console_restore, existing_keys_are_found_without_info, VARIANT_TEST)
+{
+    struct node *node = node_start_owner("");
+    node_expect(node, "OK", "MSET {a}kept 1 {a}deleted 1");
+    cr_assert_eq(
+        slotctl("-p %d backup %s", node_port(node), scratch_path("b")), 0, "%s", slotctl_output);
+    node_expect(node, "1", "DEL {a}deleted");
+    node_expect(node, "OK", "ACL SETUSER default -info");
+    const char *restore =
+        scratch_printf("-p %d --yes restore %s", node_port(node), scratch_path("b"));
+    cr_expect_eq(slotctl("%s", restore), 1, "%s", slotctl_output);
+    node_expect(node, "0", "EXISTS {a}deleted");
+    cr_expect_eq(slotctl("%s --missing", restore), 0, "%s", slotctl_output);
+    cr_expect(slotctl_printed("can't notice if it restarts"), "%s", slotctl_output);
+}
