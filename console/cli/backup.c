@@ -342,6 +342,12 @@ static void backup_warn_of_slotless_keys(struct cli *cli)
                 "warning: %s has %s, but its shard has no slots, so the backup doesn't include "
                 "them. They may be the only copy: see slotctl check",
                 finding_node_name(model, i).text, format_keys(&keys, node->figures.keys));
+        else if (node->contact == MODEL_ANSWERED && node->figures_at == 0 && !node->replica &&
+                 node->slot_count == 0)
+            cli_announce(cli,
+                "warning: %s has no slots and doesn't answer INFO. If it has keys, the backup "
+                "doesn't include them: check its DBSIZE",
+                finding_node_name(model, i).text);
     }
     if (model->lost_target.operation != 0)
         cli_announce(cli, "warning: %s. The backup doesn't include them",

@@ -68,6 +68,24 @@ static bool cli_room_would_evict(
                arrival, why) == CAPACITY_EVICTS;
 }
 
+/* Sets *ms to how far the node's clock is ahead of this host's. False: that isn't known. */
+static bool cli_room_read_clock(struct cli *cli, const struct model_node *node, int64_t *ms)
+{
+    *ms = node->clock_ahead;
+    if (node->figures.clock_us > 0 || node->contact != MODEL_ANSWERED)
+        return node->figures.clock_us > 0;
+    struct error error;
+    int64_t before = client_wall_clock(), clock;
+    redisReply *reply = client_node_ask(
+        cli_connection(cli, &node->address), &BYTES("TIME"), 1, cli_request_ms(cli), &error);
+    bool is_known = reply_time(reply, &clock);
+    freeReplyObject(reply);
+    int64_t after = client_wall_clock(); /* the node has read its clock in between */
+    if (is_known)
+        *ms = clock > after ? clock - after : clock < before ? clock - before : 0;
+    return is_known;
+}
+
 /* Expiry times are absolute, and the plan can't know all of them: they may be inside hashes, or be
  * set while `import --follow` runs. */
 int cli_room_check_clocks(const struct cli_room *room)
@@ -76,8 +94,11 @@ int cli_room_check_clocks(const struct cli_room *room)
     struct format apart;
     for (int i = 0; i < (int)cli->model->node_count; i++) {
         const struct model_node *node = cli->model->nodes[i];
-        int64_t ms = node->clock_ahead - room->source_ahead;
-        if (node->slot_count == 0 || node->figures.clock_us <= 0 || llabs(ms) <= CLOCKS_APART_MS)
+        int64_t ms;
+        if (node->slot_count == 0 || !cli_room_read_clock(cli, node, &ms))
+            continue;
+        ms -= room->source_ahead;
+        if (llabs(ms) <= CLOCKS_APART_MS)
             continue;
         cli_announce(cli,
             "warning: the clock of %s is %s %s that of %s, so keys may expire at the wrong time",
@@ -104,7 +125,8 @@ int cli_room_announce(struct cli_room *room, double certain)
     if (unread != NULL)
         cli_announce(cli,
             "warning: %s doesn't answer INFO, so slotctl can't notice if it restarts or is flushed "
-            "meanwhile. Compare the number of keys afterwards, or use a user who may run INFO",
+            "meanwhile, or if its replicas miss keys. Compare the number of keys on all nodes "
+            "afterwards, or use a user who may run INFO",
             finding_node_name(cli->model, model_find_id(cli->model, &unread->id)).text);
     json_decref(room->confirmed);
     room->confirmed = json_object();

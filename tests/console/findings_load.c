@@ -466,6 +466,9 @@ Test(console_findings_load, operations_take_a_wrong_clock_into_account, CASE_TES
         slotctl("-p %d --yes restore %s", node_port(late), node_path(late, "dump.rdb")) == 1 &&
             slotctl_printed("the clocks differ"),
         "%s", slotctl_output);
+    node_expect(late, "OK", "ACL SETUSER default -info");
+    slotctl("-p %d --yes restore %s", node_port(late), node_path(late, "dump.rdb"));
+    cr_expect(slotctl_printed("the clocks differ"), "TIME shows it, too: %s", slotctl_output);
 }
 
 Test(console_findings_load, finds_bad_hosts, LONG_TEST)
