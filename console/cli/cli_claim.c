@@ -32,9 +32,8 @@ static int cli_claim_look(struct cli_claim *claim)
                 return cli_fail(claim->cli, CLI_PROBLEM,
                     "nothing was written, because this %s is already running, or waiting for "
                     "confirmation, in another slotctl: %.*s, connected from %.*s\n"
-                    "two runs that start at the same moment can both stop: then repeat the "
-                    "command. If "
-                    "that process is gone, close its connections with CLIENT KILL",
+                    "if both runs started at the same moment, both may have stopped, so try again. "
+                    "If that process no longer exists, close its connections with CLIENT KILL",
                     claim->command, BYTES_SHOWN(process, 100), BYTES_SHOWN(peer.address, 60));
             }
         }
@@ -85,7 +84,7 @@ int cli_claim_check(struct cli_claim *claim)
     return cli_fail(claim->cli, CLI_PROBLEM,
         "nothing was written, because the nodes closed the connections while slotctl waited for "
         "confirmation, so it can't tell whether someone else has run this %s meanwhile\n"
-        "if nobody has, run the same command again",
+        "if not, run the same command again",
         claim->command);
 }
 

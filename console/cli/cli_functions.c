@@ -167,8 +167,7 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
             cli_key_list_add(&refused, 0, cli_functions_name(argv[argc]));
             error_set(refusal,
                 "function libraries refused: %s; the code is larger than the nodes accept, so "
-                "raise "
-                "proto-max-bulk-len and client-query-buffer-limit",
+                "raise proto-max-bulk-len and client-query-buffer-limit",
                 refused.names);
             continue;
         }

@@ -124,9 +124,9 @@ int cli_room_announce(struct cli_room *room, double certain)
     const struct model_node *unread = model_find_unread_primary(cli->model);
     if (unread != NULL)
         cli_announce(cli,
-            "warning: %s doesn't answer INFO, so slotctl can't notice if it restarts or is flushed "
-            "meanwhile, or if its replicas miss keys. Compare the number of keys on all nodes "
-            "afterwards, or use a user who may run INFO",
+            "warning: %s doesn't answer INFO, so slotctl can't detect a restart, a flush, or keys "
+            "missing from its replicas. Compare the key counts of all nodes afterwards, or connect "
+            "as a user who may run INFO",
             finding_node_name(cli->model, model_find_id(cli->model, &unread->id)).text);
     json_decref(room->confirmed);
     room->confirmed = json_object();

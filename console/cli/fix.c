@@ -522,7 +522,7 @@ static int fix_run(struct cli *cli, const struct cli_arguments *arguments)
     fix_print_end(&fix);
     if (fix.lost && fix.done == 0 && !is_resumed)
         return cli_fail(
-            cli, CLI_PROBLEM, "the report of a loss stays until you run slotctl check --dismiss");
+            cli, CLI_PROBLEM, "the loss will be reported until you run slotctl check --dismiss");
     return cli->may_have_lost_keys && !is_resumed
                ? cli_fail(cli, CLI_PROBLEM, "a move may have lost keys; see above")
                : CLI_DONE;

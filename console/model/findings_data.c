@@ -156,8 +156,8 @@ static bool findings_is_copy_redundant(const struct model *model, const struct m
 {
     for (size_t i = 0; i < model->node_count; i++) {
         const struct model_figures *its = &model->nodes[i]->figures;
-        if (finding_has_figures(model->nodes[i]) && !its->replica && its->evicted_as_replica <= 0 &&
-            its->written_as_replica <= 0 &&
+        if (finding_has_figures(model->nodes[i]) && !its->replica &&
+            !model_node_has_own_changes(model->nodes[i]) &&
             ((strcmp(its->replid, own->copy_replid) == 0 && its->offset >= own->copy_offset) ||
                 (strcmp(its->replid2, own->copy_replid) == 0 &&
                     its->second_offset > own->copy_offset)))

@@ -56,8 +56,7 @@ static void findings_advise_removal(struct finding *finding, const struct model 
         node->last_seen.saving == MODEL_SAVES_AOF && !recovery_may_run(model, node, "slotd");
     finding_advise(finding,
         "if it was restarted without its nodes.conf, %sadd it again: %s replace %s HOST:PORT; if "
-        "it "
-        "is gone for good: %s remove %s",
+        "it is gone for good: %s remove %s",
         ignores_rdb ? "copy its RDB file if it has one, and " : "", command.text, finding->name,
         command.text, finding->name);
 }

@@ -65,7 +65,7 @@ static bool lost_keys_has_received(
         return false;
     if (lost_keys_is_same_process(seen, node))
         return true;
-    if (node->figures.evicted_as_replica > 0 || node->figures.written_as_replica > 0)
+    if (model_node_has_own_changes(node))
         return false; /* it may have removed them before its promotion */
     return lost_keys_shared_offset(seen, node) >= (seen->offset > 0 ? seen->offset : 0) ||
            lost_keys_has_loaded(model, seen, node);

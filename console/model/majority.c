@@ -112,7 +112,8 @@ struct finding_text majority_describe_unchecked(const struct model *model, int p
             continue;
         text_print(text.text, sizeof text.text,
             "this restores the majority, so %s may be elected in place of %s. Its sibling %s "
-            "doesn't answer, and would lose any last writes that only it has: if you can, bring it "
+            "doesn't answer, and may have more recent writes, which would be lost: if possible, "
+            "bring it "
             "back or copy its files first",
             finding_node_name(model, recovery.replica).text, finding_node_name(model, i).text,
             finding_node_name(model, recovery.lost_replica).text);

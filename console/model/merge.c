@@ -523,7 +523,7 @@ static void merge_awaited(const struct model *model, struct model_node *node)
 static bool merge_has_diverged(const struct model *model, const struct model_node *node)
 {
     const struct model_figures *own = &node->figures;
-    if (!node->replica || (own->written_as_replica <= 0 && own->evicted_as_replica <= 0))
+    if (!node->replica || !model_node_has_own_changes(node))
         return false;
     int primary = model_find_id(model, &node->primary);
     return own->written_as_replica > 0 || primary == MODEL_NOBODY ||

@@ -187,12 +187,13 @@ int64_t model_last_seen_age(const struct model *model, const struct model_node *
  * of all its other slots, and then follows the new primary without copying its data. 0: none, or
  * not known. */
 int64_t model_missing_keys(const struct model *model, const struct model_node *replica);
-/* A primary whose keys and process are unknown, because its INFO has never been read; or NULL. */
-const struct model_node *model_find_unread_primary(const struct model *model);
-bool model_may_have_keys(const struct model *model);
 /* The same, from the figures of both nodes, which may be from different moments. */
 int64_t model_missing_between(
     const struct model_figures *primary, const struct model_figures *replica);
+/* A primary whose keys and process are unknown, because its INFO has never been read; or NULL. */
+const struct model_node *model_find_unread_primary(const struct model *model);
+/* Whether the cluster has keys, or has such a primary. */
+bool model_may_have_keys(const struct model *model);
 /* Whether both nodes are full caches, and the replica is no smaller. If it evicts keys by itself
  * (replica-ignore-maxmemory no), they then have different keys, and none count as missing. */
 bool model_are_full_caches(

@@ -255,6 +255,11 @@ bool model_node_has_skipped_writes(const struct model_node *node)
     return node->figures.has_rejected && !model_node_is_slotd(node);
 }
 
+bool model_node_has_own_changes(const struct model_node *node)
+{
+    return node->figures.evicted_as_replica > 0 || node->figures.written_as_replica > 0;
+}
+
 bool model_node_may_lack_writes(const struct model_node *node)
 {
     return model_node_has_skipped_writes(node) ||

@@ -466,7 +466,11 @@ bool model_node_reads_only_some(const struct model_node *node, const struct mode
 bool model_node_reads_all(const struct model_node *node, const struct model_node *other);
 /* Whether it has rejected a replicated command, and continued. slotd would resynchronize. */
 bool model_node_has_skipped_writes(const struct model_node *node);
-/* The same, or see unsynced_by and has_diverged. */
+/* Whether it is slotd and, as a replica, has evicted keys or accepted client writes since its last
+ * full sync. It may have been promoted since. */
+bool model_node_has_own_changes(const struct model_node *node);
+/* Whether it has skipped writes, may have done so before a rolling restart (unsynced_by), or has
+ * diverged from its primary (has_diverged). */
 bool model_node_may_lack_writes(const struct model_node *node);
 /* Whether it has a memory limit at which it may evict any key. The application can then do without
  * its keys. */

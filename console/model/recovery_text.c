@@ -106,7 +106,8 @@ struct finding_text recovery_advise_on_skipped(const struct model_node *replica)
         "harmless, or it has had a full sync since, run CONFIG RESETSTAT on it instead"
     };
     if (replica->has_diverged)
-        text_print(text.text, sizeof text.text, "it needs a full sync; slotctl check shows how");
+        text_print(text.text, sizeof text.text,
+            "it needs a full sync; run slotctl check for instructions");
     else if (!model_node_has_skipped_writes(replica))
         text_print(text.text, sizeof text.text,
             "continue with slotctl resume %u, or add --forget to that command if the replica has "

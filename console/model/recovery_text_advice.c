@@ -60,7 +60,7 @@ static const char *recovery_explain_lack(const struct model *model, int index, i
         return "took over at a lower replication offset and may lack some of this node's writes";
     if (model_node_has_skipped_writes(other))
         return "has rejected replicated commands";
-    if (other->figures.evicted_as_replica > 0 || other->figures.written_as_replica > 0)
+    if (model_node_has_own_changes(other))
         return "evicted keys or accepted writes from clients while it was a replica";
     if (other->unsynced_by != 0)
         return "may have skipped writes before a rolling restart";

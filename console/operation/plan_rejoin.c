@@ -311,7 +311,7 @@ static bool plan_rejoin_refuse_lost_replica(
             ? "If the replica has only lost its nodes.conf, replace it first. If neither it nor "
               "the primary's old files can be recovered"
             : "If the replica is gone, failed before the node's data was last saved, or has lost "
-              "its nodes.conf and has no more keys (if it has more, replace it first)");
+              "its nodes.conf (replace the replica first if it has more keys than the node)");
 }
 
 /* Nothing shows which is newer: the node's files may be complete or old, and the replica that

@@ -37,9 +37,9 @@
  * high offset because of writes that the shard has abandoned. It goes after any sibling that has
  * writes from after that failover, and announces a lower offset than that sibling.
  *
- * A replica that has evicted keys, or accepted writes from clients, goes after a complete sibling with
- * its last write. It goes before one that lacks that write, which may have been acknowledged, unless
- * it has no keys left.
+ * A replica that has evicted keys or accepted client writes ranks below a complete sibling that has
+ * received the same writes from the primary. It ranks above a sibling that has missed some, because
+ * those may have been acknowledged. If it has no keys left, it ranks last.
  *
  * After its own start, a replica knows no offsets of its siblings. It waits a little longer for one
  * that accepts connections, but not for one that is down: an empty primary would begin to serve.
@@ -116,7 +116,8 @@ static bool election_is_sibling(const struct cluster *cluster, const struct clus
                !cluster->host.replication(cluster->host.context).primary_lost_data);
 }
 
-static uint64_t election_discount_offset(const struct cluster_replication *replication)
+/* The offset by which this node is ranked, unless it has missed a failover. */
+static uint64_t election_get_ranking_offset(const struct cluster_replication *replication)
 {
     return replication->diverged_offset > 0 ? replication->diverged_offset : replication->offset;
 }
@@ -125,7 +126,7 @@ uint64_t election_get_offset(
     const struct cluster *cluster, const struct cluster_replication *replication)
 {
     const struct cluster_node *primary = cluster->myself->primary;
-    uint64_t offset = election_discount_offset(replication);
+    uint64_t offset = election_get_ranking_offset(replication);
     if (!replication->has_missed_failover || primary == NULL)
         return offset;
     uint64_t best = 0;
@@ -754,7 +755,7 @@ void election_check(struct cluster *cluster)
     if (election_is_possible(cluster))
         replication = cluster->host.replication(cluster->host.context);
     uint64_t offset = election_get_offset(cluster, &replication);
-    election->has_lowered_offset = offset < election_discount_offset(&replication);
+    election->has_lowered_offset = offset < election_get_ranking_offset(&replication);
     replication.offset = offset;
     election_note_loading_siblings(cluster);
     election->snapshot_offset = 0;

@@ -633,5 +633,5 @@ Test(console_restore, existing_keys_are_found_without_info, VARIANT_TEST)
     cr_expect_eq(slotctl("%s", restore), 1, "%s", slotctl_output);
     node_expect(node, "0", "EXISTS {a}deleted");
     cr_expect_eq(slotctl("%s --missing", restore), 0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("can't notice if it restarts"), "%s", slotctl_output);
+    cr_expect(slotctl_printed("can't detect a restart, a flush"), "%s", slotctl_output);
 }
