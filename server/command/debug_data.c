@@ -117,7 +117,7 @@ static void debug_populate(struct call *call)
         .size = size,
         .prefix_len = prefix.len };
     memcpy(populate->prefix, prefix.data, prefix.len);
-    populate->async_reply = async_reply_begin(call);
+    populate->async_reply = async_reply_block(call);
     thread_pool_run(0, debug_populate_run, populate);
 }
 

@@ -253,7 +253,7 @@ static void debug_digest(struct call *call)
     }
     struct digest_job *job = memory_alloc_zeroed(1, sizeof(*job));
     job->store = call->store;
-    job->async_reply = async_reply_begin(call);
+    job->async_reply = async_reply_block(call);
     thread_pool_run(0, debug_digest_run, job);
 }
 

@@ -79,7 +79,7 @@ static void debug_crash_and_recover(struct call *call)
         return;
     log_write(LOG_WARNING, "DEBUG CRASH-AND-RECOVER: restarting in %d ms", delay_ms);
     if (async_reply_is_possible(call))
-        async_reply_begin(call);
+        async_reply_block(call);
     thread_pool_run(delay_ms, debug_restart_now, NULL);
 }
 
@@ -102,7 +102,7 @@ static void debug_restart(struct call *call)
         reply_error(call->reply, "DEBUG RESTART is not allowed in a transaction");
         return;
     }
-    struct async_reply *async_reply = async_reply_begin(call);
+    struct async_reply *async_reply = async_reply_block(call);
     restart_after_shutdown(delay_ms);
     shutdown_begin(0, debug_restart_refused, async_reply);
 }

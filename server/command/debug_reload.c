@@ -94,7 +94,7 @@ static void debug_reload_start(struct call *call, const struct reload *options)
     } else {
         struct reload *reload = memory_alloc(sizeof(*reload));
         *reload = *options;
-        reload->async_reply = async_reply_begin(call);
+        reload->async_reply = async_reply_block(call);
         thread_pool_run(0, debug_reload_begin, reload);
     }
 }

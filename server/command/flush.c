@@ -129,7 +129,7 @@ static bool flush_may_wait(const struct call *call)
 static void flush_reply(struct call *call, bool saves)
 {
     if (saves && flush_may_wait(call)) {
-        flush_save_and_reply(async_reply_begin(call));
+        flush_save_and_reply(async_reply_block(call));
         return;
     }
     if (saves)
@@ -176,7 +176,7 @@ static void flush_finish(struct call *call, struct flush *flush, bool lazily)
         return;
     }
     if (!lazily && flush_may_wait(call))
-        flush->async_reply = async_reply_begin(call);
+        flush->async_reply = async_reply_block(call);
     else
         flush_reply(call, flush->saves);
     flush->is_lazy = lazily;

@@ -429,7 +429,7 @@ void migration_begin(struct migration *migration, struct call *call, struct migr
     migration->target = target;
     migration->target.is_cancelled = migration_may_be_outdated;
     migration->target.cancel_arg = migration;
-    migration->async_reply = async_reply_begin(call);
+    migration->async_reply = async_reply_block(call);
     migration_mark_keys(migration);
     migration_keep_names(migration, call);
     if (migration->piece.count > 0)

@@ -17,7 +17,7 @@ static void save_command(struct call *call)
         reply_error(call->reply, "SAVE is not allowed in a script");
         return;
     }
-    struct async_reply *async_reply = async_reply_begin(call);
+    struct async_reply *async_reply = async_reply_block(call);
     if (!rdb_save_begin(false, save_finished, async_reply, &error))
         async_reply_send_result(async_reply, &error);
 }
@@ -41,7 +41,7 @@ static void save_started(void *async_reply)
 static void save_start(struct call *call)
 {
     struct error error;
-    struct async_reply *async_reply = async_reply_begin(call);
+    struct async_reply *async_reply = async_reply_block(call);
     if (!rdb_save_begin_background(save_started, async_reply, &error))
         async_reply_send_result(async_reply, &error);
 }

@@ -574,7 +574,7 @@ static void shutdown_run(struct call *call)
         reply_ok(call->reply);
         return;
     }
-    shutdown_begin(flags, shutdown_reply_refused, async_reply_begin(call));
+    shutdown_begin(flags, shutdown_reply_refused, async_reply_block(call));
 }
 
 static const struct command_arg nosave_save[] = {

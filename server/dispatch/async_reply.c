@@ -18,6 +18,7 @@ struct async_reply {
     struct executor *executor;
     uint64_t session_id;
     unsigned command; /* its ID */
+    bool is_blocked;  /* see async_reply_block() */
     bool has_place;   /* it is one of several replies that are gathered, ... */
     size_t place;     /* ... in this place (exec_reply.h) */
     void (*finish)(struct session *session, void *arg);
@@ -25,10 +26,23 @@ struct async_reply {
 };
 
 static atomic_size_t async_reply_waiting; /* replies that have not come yet */
+static atomic_size_t async_reply_blocked; /* those of them that count in blocked_clients */
 
 size_t async_reply_count(void)
 {
     return atomic_load(&async_reply_waiting);
+}
+
+size_t async_reply_count_blocked(void)
+{
+    return atomic_load(&async_reply_blocked);
+}
+
+static void async_reply_uncount(const struct async_reply *async_reply)
+{
+    atomic_fetch_sub(&async_reply_waiting, 1);
+    if (async_reply->is_blocked)
+        atomic_fetch_sub(&async_reply_blocked, 1);
 }
 
 bool async_reply_is_possible(const struct call *call)
@@ -48,6 +62,14 @@ struct async_reply *async_reply_begin(struct call *call)
         async_reply->place = exec_reply_defer(call->session);
     call->session->flags = (call->session->flags | SESSION_PARKED) & ~(unsigned)SESSION_BLOCKS;
     atomic_fetch_add(&async_reply_waiting, 1);
+    return async_reply;
+}
+
+struct async_reply *async_reply_block(struct call *call)
+{
+    struct async_reply *async_reply = async_reply_begin(call);
+    async_reply->is_blocked = true;
+    atomic_fetch_add(&async_reply_blocked, 1);
     return async_reply;
 }
 
@@ -112,7 +134,7 @@ static void async_reply_deliver(struct async_reply *async_reply)
             .place = async_reply->place,
             .finish = async_reply->finish,
             .arg = async_reply->arg } };
-    atomic_fetch_sub(&async_reply_waiting, 1);
+    async_reply_uncount(async_reply);
     if (!session) {
         async_reply->finish(NULL, async_reply->arg);
     } else if (async_reply->has_place && exec_reply_has_postponed(session)) {
@@ -141,7 +163,7 @@ static void async_reply_arrive(void *arg)
 
 void async_reply_drop(struct async_reply *async_reply)
 {
-    atomic_fetch_sub(&async_reply_waiting, 1);
+    async_reply_uncount(async_reply);
     free(async_reply);
 }
 

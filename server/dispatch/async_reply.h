@@ -16,6 +16,9 @@ bool async_reply_is_possible(const struct call *call);
 /* Parks the call's session. The handle is good for one reply, from any thread, and is freed with
  * it. If the session is gone by then, the reply is dropped. */
 struct async_reply *async_reply_begin(struct call *call);
+/* The same for a command that may wait for a long time, for example for a key, a replica or the
+ * disk. Until the reply, the client counts in INFO's blocked_clients. */
+struct async_reply *async_reply_block(struct call *call);
 /* Ends the wait without a reply: the session has gone. In its worker. */
 void async_reply_drop(struct async_reply *async_reply);
 /* Ends the wait. finish(session, arg) runs in the session's worker and writes session->reply; if
@@ -36,7 +39,8 @@ void async_reply_send_result(struct async_reply *async_reply, const struct error
  * the command can't reply later, the function runs at once. */
 void async_reply_run(struct call *call, void (*run)(struct reply *reply));
 
-/* Sessions that wait for a reply, for INFO. Any thread. */
+/* The number of replies that are outstanding, and of those from async_reply_block(). Any thread. */
 size_t async_reply_count(void);
+size_t async_reply_count_blocked(void);
 
 #endif

@@ -133,7 +133,7 @@ void block_on_keys(struct call *call, const struct block_wish *wish)
     waiter->argv =
         call_copy_args(wish->argv ? wish->argv : call->argv, waiter->argc, &request_size);
     waiter->memory += request_size;
-    waiter->async_reply = async_reply_begin(call);
+    waiter->async_reply = async_reply_block(call);
     call->session->flags |= SESSION_BLOCKS;
     call->session->waiter = waiter;
     call->still_waits = true;

@@ -558,7 +558,7 @@ static void worker_info_clients(struct buffer *out)
         replicas += atomic_load(&workers[i].streams);
     }
     buffer_printf(out, "connected_clients:%zu\r\n", workers_client_count() - replicas);
-    buffer_printf(out, "blocked_clients:%zu\r\n", async_reply_count() + waiting);
+    buffer_printf(out, "blocked_clients:%zu\r\n", async_reply_count_blocked() + waiting);
     pause_append_info(out, clock_boot_ms());
 }
 

@@ -135,7 +135,7 @@ void replicaof_run(struct call *call)
     log_write(LOG_NOTICE, "REPLICAOF %s, requested by '%s'",
         change.host[0] ? change.host : "NO ONE", call->session->peer);
     if (async_reply_is_possible(call))
-        change.reply = async_reply_begin(call);
+        change.reply = async_reply_block(call);
     else
         reply_ok(call->reply);
     replicaof_queue_change(memory_copy(&change, sizeof(change)));

@@ -267,7 +267,7 @@ static void wait_begin(struct call *call, const struct waiter *request, int64_t 
     struct wait_list *list = wait_get_worker_list(call->executor);
     struct waiter *waiter = memory_alloc(sizeof(*waiter));
     *waiter = *request;
-    waiter->reply = async_reply_begin(call);
+    waiter->reply = async_reply_block(call);
     call->session->flags |= SESSION_BLOCKS;
     waiter->session_id = call->session->id;
     waiter->deadline = timeout_ms > 0 ? clock_monotonic_ms() + timeout_ms : 0;

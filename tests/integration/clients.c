@@ -421,6 +421,20 @@ Test(clients, replicas_redirect_clients_that_ask_for_it)
     client_close(admin);
 }
 
+/* CLIENT LIST and CONFIG SET wait for other threads. */
+Test(clients, administrative_commands_do_not_count_as_blocked)
+{
+    struct node *node = node_start("");
+    struct client *admin = client_open(node_port(node));
+    for (int i = 0; i < ROUNDS; i++)
+        cr_assert(client_queue(admin, "CLIENT LIST ID 1000000") &&
+                  client_queue(admin, "CONFIG SET timeout 0"));
+    cr_assert(client_queue(admin, "SET done 1") && client_flush(admin));
+    while (node_integer(node, "EXISTS done") == 0)
+        cr_assert_eq(node_info_number(node, "blocked_clients"), 0);
+    client_close(admin);
+}
+
 Test(clients, idle_clients_are_closed_after_the_timeout)
 {
     struct node *node = node_start("timeout 3\n");
