@@ -703,6 +703,26 @@ static bool lost_keys_find_unnoticed_takeover(const struct model *model, int ind
     return true;
 }
 
+/* Sets *loss if this primary was missing keys when it was last seen as a replica. They may be too
+ * few to stand out from the changes that clients have made since. */
+static bool lost_keys_find_incomplete_successor(const struct model *model, int index,
+    const struct model_event *known, unsigned known_count, struct model_event *loss)
+{
+    const struct model_node *node = model->nodes[index];
+    int64_t missing = recovery_count_seen_missing(node);
+    if (missing == 0 || node->shard < 0 || node->slot_count == 0 ||
+        lost_keys_is_reported(model, node, node->last_seen.wall, known, known_count))
+        return false;
+    struct format keys;
+    *loss = lost_keys_event(&node->id, model->merged_wall, false);
+    text_print(loss->text, sizeof loss->text,
+        "shard %s has lost at least %s, unless clients have deleted or rewritten them: %s was "
+        "missing them as a replica, and has taken over",
+        model->shards[node->shard].letter, format_keys(&keys, missing),
+        finding_node_name(model, index).text);
+    return true;
+}
+
 /* Whether the cluster bus shows a loss of writes that no other report includes. */
 static bool lost_keys_has_unreported_failover(const struct model *model, int index,
     const struct model_event *known, unsigned known_count, struct model_event *loss)
@@ -760,6 +780,7 @@ enum lost_keys_result lost_keys_compare(const struct model *model, int index,
         (lost_keys_find_stale_claim(model, index, loss) ||
             lost_keys_find_takeover(model, index, known, known_count, loss) ||
             lost_keys_find_unnoticed_takeover(model, index, known, known_count, loss) ||
+            lost_keys_find_incomplete_successor(model, index, known, known_count, loss) ||
             lost_keys_has_unreported_failover(model, index, known, known_count, loss)))
         return LOST_KEYS_LOST;
     if (fate.result == LOST_KEYS_NONE)

@@ -103,6 +103,10 @@ struct model_last_seen lost_keys_summarize(const struct model *model, int index)
     const struct model_node *node = model->nodes[index],
                             *owner = lost_keys_find_slot_owner(model, index);
     struct model_last_seen own = recovery_last_known(node), primary = recovery_last_known(owner);
+    if (model_primary_to_compare(model, node) != NULL)
+        own.missing_keys = model_missing_keys(model, node);
+    else if (node->replica)
+        own.missing_keys = recovery_count_seen_missing(node);
     if (owner == node) {
         if (node->figures.replicated_bytes <= 0 && node->figures.second_offset <= 0 &&
             node->figures.uptime >= 0 && recovery_started_empty(node))

@@ -156,8 +156,7 @@ int64_t model_missing_between(
     return missing > 0 ? missing : 0;
 }
 
-/* The replica's primary; NULL unless the two are connected and can be compared. */
-static const struct model_node *model_primary_to_compare(
+const struct model_node *model_primary_to_compare(
     const struct model *model, const struct model_node *replica)
 {
     int index = replica->replica ? model_find_id(model, &replica->primary) : MODEL_NOBODY;

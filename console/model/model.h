@@ -181,6 +181,9 @@ int model_find_shard(const struct model *model, struct bytes name, struct error 
 /* Milliseconds from node->last_seen to the last merge. */
 int64_t model_last_seen_age(const struct model *model, const struct model_node *node);
 
+/* The replica's primary; NULL unless the two are connected and can be compared. */
+const struct model_node *model_primary_to_compare(
+    const struct model *model, const struct model_node *replica);
 /* How many keys this replica lacks although its primary has sent them: if it took over, they would
  * be lost. Redis up to 7.0 loses them when a primary is cut off during a reshard and replaced. When
  * it is back, and has a slot left that the others know to be elsewhere, it first deletes the keys

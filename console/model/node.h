@@ -221,6 +221,7 @@ struct model_last_seen {
     int64_t keys, expires, average_ttl, unsaved_changes, saved_at; /* as in model_figures */
     int64_t evicted, dataset;                                      /* the same */
     unsigned highest_database;                                     /* with keys */
+    int64_t missing_keys; /* model_missing_keys() when it could last be compared with its primary */
     char replid[41], replid2[41], origin[41];
     int64_t offset;
     /* When it was started, in milliseconds since 1970, if it has neither loaded data nor been a

@@ -181,6 +181,19 @@ bool recovery_was_incomplete(
            !may_be_flushed && model_missing_between(&its, &own) > primary->keys / 20;
 }
 
+/* A full sync begins a new backlog. */
+int64_t recovery_count_seen_missing(const struct model_node *node)
+{
+    const struct model_last_seen *seen = &node->last_seen;
+    const struct model_figures *own = &node->figures;
+    bool has_same_data = strcmp(seen->replid, own->replid) == 0 ||
+                         strcmp(seen->replid, recovery_history_of(own)) == 0 ||
+                         strcmp(seen->replid, recovery_find_branch(node).replid) == 0;
+    bool may_have_synced =
+        own->backlog_start > seen->offset && own->keys - seen->keys >= seen->missing_keys;
+    return has_same_data && !may_have_synced ? seen->missing_keys : 0;
+}
+
 /* If Redis or Valkey is promoted straight from its files, it clears master_replid2 as soon as a
  * replica connects. The ID and offset that it last reported as a replica are then used instead. */
 struct recovery_branch recovery_find_branch(const struct model_node *node)
@@ -327,6 +340,7 @@ static bool recovery_is_incomplete(
                          ? model_missing_between(&primary->figures, figures) > 0
                          : recovery_was_incomplete(&primary->last_seen, &replica->last_seen) &&
                                recovery_was_incomplete(&primary->last_seen, &own);
+    has_fewer |= model_node_is_lost(primary) && recovery_count_seen_missing(replica) > 0;
     bool has_evicted =
         recovery_has_evicted(replica) && !model_are_full_caches(&primary->figures, figures);
     bool has_skipped = (model_node_is_lost(primary) || replica->has_diverged) &&

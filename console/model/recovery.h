@@ -111,6 +111,9 @@ bool recovery_lacks_most(const struct model *model, const struct model_node *los
  * offsets explains. False if they weren't seen with the same replication ID. */
 bool recovery_was_incomplete(
     const struct model_last_seen *primary, const struct model_last_seen *replica);
+/* How many keys the node lacked when it could last be compared with its primary. It may have been
+ * promoted or restarted since. 0 if it has other data now, or seems to have had a full sync. */
+int64_t recovery_count_seen_missing(const struct model_node *node);
 /* Where a primary has left its previous replication history. */
 struct recovery_branch {
     const char *replid; /* master_replid2; points into the node */

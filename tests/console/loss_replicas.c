@@ -337,7 +337,7 @@ Test(loss_replicas, the_files_of_a_primary_with_an_outdated_successor_are_copied
 }
 
 /* Redis 7.0 skips HSETEX, but counts it in its offset. */
-Test(loss_replicas, a_failover_to_a_replica_that_has_skipped_writes_is_reported, CASE_TEST)
+static struct node *start_replica_that_skips(int keys)
 {
     cluster = cluster_start(2, 0, "cluster-node-timeout 60000\nappendonly yes\n");
     struct node *primary = cluster->nodes[0], *replica = cluster_add_node(cluster, "redis-server");
@@ -348,13 +348,34 @@ Test(loss_replicas, a_failover_to_a_replica_that_has_skipped_writes_is_reported,
     cluster_fill(cluster, "{06S}k", 400);
     wait_until(20000, node_in_sync(replica, primary));
     slotctl("-p %d check", port); /* from now on, the replica's key count doesn't change */
-    for (int i = 0; i < 100; i++)
+    for (int i = 0; i < keys; i++)
         node_expect(primary, "1", "HSETEX {06S}h%d EX 100000 FIELDS 1 f v", i);
-    expect_found(port, "replica-incomplete", "warning", "missing 100");
-    node_kill(primary);
+    expect_found(port, "replica-incomplete", "warning", scratch_printf("missing %d", keys));
+    return replica;
+}
+
+Test(loss_replicas, a_failover_to_a_replica_that_has_skipped_writes_is_reported, CASE_TEST)
+{
+    struct node *replica = start_replica_that_skips(100);
+    node_kill(cluster->nodes[0]);
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
-    expect_found(port, "keys-lost", "warning", "has lost 100 of 500 keys");
+    expect_found(node_port(replica), "keys-lost", "warning", "has lost 100 of 500 keys");
     cr_expect(slotctl_printed("only after you have copied its files"), "%s", slotctl_output);
+}
+
+/* Without the error counts, only slotctl's state shows that the replica is incomplete. */
+Test(loss_replicas, a_few_missing_keys_are_remembered_after_the_primary_fails, CASE_TEST)
+{
+    struct node *replica = start_replica_that_skips(8);
+    int port = node_port(replica);
+    node_expect(replica, "OK", "CONFIG RESETSTAT");
+    node_kill(cluster->nodes[0]);
+    for (int i = 0; i < 2; i++)
+        cr_expect(slotctl("-p %d --yes failover %d --takeover", port, port) == 1 &&
+                      slotctl_printed("--accept-loss"),
+            "%s", slotctl_output);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    expect_found(port, "keys-lost", "warning", "has lost at least 8 keys");
 }
 
 Test(loss_replicas, a_replica_that_evicts_is_not_emptied_in_vain, CASE_TEST)
