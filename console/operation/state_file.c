@@ -59,8 +59,11 @@ static bool state_file_json_path(const char *name, char path[PATH_MAX], struct e
 static json_t *state_file_load(const char *path, struct error *error)
 {
     json_error_t wrong;
-    FILE *file = fopen(path, "re");
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC); /* a FIFO must not block */
+    FILE *file = fd >= 0 ? fdopen(fd, "r") : NULL;
     int reason = errno;
+    if (fd >= 0 && file == NULL)
+        close(fd);
     if (file == NULL) {
         error_set(error, "can't open %s: %s", path, strerror(reason));
         errno = reason;
