@@ -47,6 +47,7 @@ struct restore {
      * `written`, and possibly some of those up to `begun`. */
     int64_t written, begun;
     bool is_continued; /* there is such a restore */
+    bool may_collide;  /* the cluster may have keys in database 0 */
     bool was_listed;   /* restore_check_other_run has seen an operation with this command */
     /* Fingerprints from the start of its first run, and from the start of this run. */
     struct buffer original, current;

@@ -110,7 +110,7 @@ static bool restore_check_key(struct restore *restore, const struct restore_file
     memory = rdb_skip_memory(&input->reader) - memory + key->name.len;
     restore->room.bytes[slot_of_key(key->name)] += (int64_t)memory;
     restore->room.expiring |= key->expiry != RDB_NO_EXPIRY;
-    if (database != 0 || model_may_have_keys(restore->cli->model))
+    if (database != 0 || restore->may_collide)
         cli_keys_look_for(&restore->there, database, key->name);
     return true;
 }
@@ -202,6 +202,7 @@ static void restore_check_file(struct restore *restore, struct restore_file *fil
 bool restore_check(struct restore *restore)
 {
     cli_keys_init(&restore->there, restore->cli, false);
+    restore->may_collide = model_may_have_keys(restore->cli->model);
     for (size_t i = 0; i < restore->source.count && restore->there.failure[0] == '\0'; i++)
         restore_check_file(restore, &restore->source.files[i]);
     restore->keys = cli_databases_sum(&restore->databases, true);
