@@ -27,7 +27,7 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
-enum { ROLLING_AT, ROLLING_TO, ROLLING_FULL_SYNC };
+enum { ROLLING_AT, ROLLING_TO, ROLLING_FULL_SYNC, ROLLING_NO_RESTART };
 
 /* Appends the word, with {host}, {port} and {id} replaced by those of the node. */
 static void rolling_write_word(struct buffer *out, const char *word, const struct cli_node *node)
@@ -191,16 +191,12 @@ static bool rolling_needs_sync(const struct rolling *rolling)
            (to_slotd && rolling_sync_lacks_writes(model, id));
 }
 
-/* The command may have had another purpose, or may have returned too early. */
-static void rolling_warn_if_not_restarted(
-    struct cli *cli, const struct cli_node *node, const struct rolling_sync *before)
+/* With --full-sync, the command for the last node may be `true`. */
+static bool rolling_expects_restart(const struct rolling *rolling)
 {
-    int index = model_find_id(cli->model, &node->id);
-    if (index != MODEL_NOBODY && strcmp(cli->model->nodes[index]->run_id, before->run_id) == 0)
-        cli_print(cli,
-            "note: %s has not been restarted. If the command restarts it later, several nodes can "
-            "be down at once, and keys can be lost\n",
-            node->name);
+    return rolling->arguments->values[ROLLING_NO_RESTART] == NULL &&
+           (rolling->done + 1 < rolling->nodes->count ||
+               !cli_nodes_include(rolling->named, &rolling->nodes->items[rolling->done].id));
 }
 
 static int rolling_do_node(struct rolling *rolling)
@@ -232,6 +228,8 @@ static int rolling_do_node(struct rolling *rolling)
         started_remember(&node->id);
     }
     rolling_free_words(words);
+    if (code == CLI_DONE && rolling_expects_restart(rolling))
+        code = rolling_check_await_stop(cli, node, before.run_id);
     if (code == CLI_DONE)
         code = wait_until_cluster_is(cli, WAIT_SYNCED, -1);
     /* A primary may crash while its only replica is being restarted. Further restarts could then
@@ -240,8 +238,8 @@ static int rolling_do_node(struct rolling *rolling)
         code = cli_check_losses(cli, begun);
     else if (!cli_interrupt_has_arrived())
         model_poll_refresh(cli->model, NULL); /* for rolling_name_rest */
-    if (code == CLI_DONE && rolling->done + 1 < rolling->nodes->count)
-        rolling_warn_if_not_restarted(cli, node, &before);
+    if (code == CLI_DONE && rolling_expects_restart(rolling))
+        code = rolling_check_restarted(cli, node, run_ids);
     rolling_warn_of_changed_settings(cli, node, &settings);
     if (before.version[0] != '\0')
         rolling->syncs |= rolling_sync_has_become_needed(
@@ -363,6 +361,8 @@ static json_t *rolling_about(const struct rolling *rolling)
     buffer_append_text(&line, "rolling ");
     if (arguments->values[ROLLING_TO] != NULL)
         buffer_printf(&line, "--to %s ", arguments->values[ROLLING_TO]);
+    if (arguments->values[ROLLING_NO_RESTART] != NULL)
+        buffer_append_text(&line, "--no-restart ");
     rolling_write_rest(rolling, true, &line);
     for (size_t i = done; i < nodes->count; i++)
         json_array_append_new(changes, json_string(nodes->items[i].id.text));
@@ -545,13 +545,14 @@ static const struct cli_field rolling_fields[] = {
 
 const struct cli_command rolling_command = {
     .name = "rolling",
-    .usage = "[--at NODES] [--to PROGRAM] [--full-sync NODES] COMMAND [ARGUMENT...]",
+    .usage = "[--at NODES] [--to PROGRAM] [--full-sync NODES] [--no-restart] COMMAND [ARGUMENT...]",
     .summary = "restart or upgrade one node at a time, by running a command",
     .description =
         "Runs the command on this machine, once for each node: replicas first, then each primary "
         "after a replica has taken over from it. {host}, {port} and {id} in the arguments are "
         "replaced with the values that the node announces. The command must restart only that "
-        "node, and must not return before the node has stopped. If several nodes share a host, a "
+        "node. slotctl stops if the node is still running 20 seconds after the command has "
+        "returned. If several nodes share a host, a "
         "command that uses {host} must also use {port} or {id}. "
         "slotctl continues with the next node when all nodes answer and all replicas are in sync. "
         "It stops if any other node has been restarted meanwhile. "
@@ -569,7 +570,9 @@ const struct cli_command rolling_command = {
                      "only these nodes (default all)", .is_list = true },
         [ROLLING_TO] = { "--to", "slotd|redis|valkey", "the server program to switch to" },
         [ROLLING_FULL_SYNC] = { "--full-sync", "A,B",
-            "make sure that these nodes have a full sync after their command", .is_list = true } },
+            "make sure that these nodes have a full sync after their command", .is_list = true },
+        [ROLLING_NO_RESTART] = { "--no-restart", NULL,
+            "the command isn't meant to restart the nodes" } },
     .examples = { { "slotctl -p 7001 rolling ssh {host} systemctl restart slotd@{port}",
                       "Restarts all nodes without downtime." },
         { "slotctl -p 7001 rolling --to slotd ssh {host} systemctl restart redis-server",

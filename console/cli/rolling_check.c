@@ -3,6 +3,7 @@
 #include "common/text.h"
 #include "console/cli/cli_count.h"
 #include "console/cli/cli_findings.h"
+#include "console/cli/cli_interrupt.h"
 #include "console/cli/rolling_sync.h"
 #include "console/cli/rolling_to.h"
 #include "console/client/client.h"
@@ -10,6 +11,7 @@
 #include "console/model/changes.h"
 #include "console/model/clocks.h"
 #include "console/model/guard.h"
+#include "console/model/poll.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/model/spare.h"
@@ -380,6 +382,36 @@ int rolling_check_plan(struct cli *cli, const struct cli_nodes *nodes,
     return code;
 }
 
+struct rolling_process {
+    const struct model *model;
+    const struct node_id *id;
+    const char *run_id;
+};
+
+static bool rolling_check_has_stopped(void *context)
+{
+    const struct rolling_process *process = context;
+    int index = model_find_id(process->model, process->id);
+    return index == MODEL_NOBODY || process->model->nodes[index]->contact != MODEL_ANSWERED ||
+           strcmp(process->model->nodes[index]->run_id, process->run_id) != 0;
+}
+
+int rolling_check_await_stop(struct cli *cli, const struct cli_node *node, const char *run_id)
+{
+    enum { STOP_MS = 20000, QUIET_MS = 2000 };
+    struct rolling_process process = { cli->model, &node->id, run_id };
+    model_poll_request_round(cli->model);
+    if (!client_run_until(cli->client, rolling_check_has_stopped, &process, QUIET_MS) &&
+        !cli_interrupt_has_arrived()) {
+        cli_print(cli, "waiting for %s to stop\n", node->name);
+        fflush(stdout);
+        client_run_until(cli->client, rolling_check_has_stopped, &process, STOP_MS - QUIET_MS);
+    }
+    return cli_interrupt_has_arrived()
+               ? cli_fail(cli, CLI_PROBLEM, "interrupted while waiting for %s to stop", node->name)
+               : CLI_DONE;
+}
+
 json_t *rolling_check_run_ids(const struct model *model)
 {
     json_t *run_ids = json_object();
@@ -405,4 +437,20 @@ int rolling_check_restarts(struct cli *cli, const struct cli_node *node, const j
                 finding_node_name(model, i).text, node->name);
     }
     return CLI_DONE;
+}
+
+int rolling_check_restarted(struct cli *cli, const struct cli_node *node, const json_t *run_ids)
+{
+    const char *run_id = json_string_value(json_object_get(run_ids, node->id.text));
+    if (run_id == NULL ||
+        rolling_check_has_stopped(&(struct rolling_process){ cli->model, &node->id, run_id }))
+        return CLI_DONE;
+    int code = rolling_check_restarts(cli, node, run_ids); /* the command may have mixed them up */
+    if (code != CLI_DONE)
+        return code;
+    return cli_fail(cli, CLI_PROBLEM,
+        "the command hasn't restarted %s. If the restart is still to come, wait for it before you "
+        "continue or fail over to this node, and use a command that returns only after the node "
+        "has stopped. If the command isn't meant to restart nodes, add --no-restart",
+        node->name);
 }

@@ -22,9 +22,15 @@ int rolling_check_others(struct cli *cli, const struct cli_node *node);
 int rolling_check_node(
     struct cli *cli, const struct cli_node *node, const char *program, bool syncs);
 
+/* Gives the node's process with this run ID 20 seconds to stop. Fails only if interrupted. */
+int rolling_check_await_stop(struct cli *cli, const struct cli_node *node, const char *run_id);
+
 /* The run IDs of all nodes, by node ID. The caller frees the object with json_decref. */
 json_t *rolling_check_run_ids(const struct model *model);
 /* Fails if any other node has been restarted since these run IDs were taken. */
 int rolling_check_restarts(struct cli *cli, const struct cli_node *node, const json_t *run_ids);
+/* Fails if this node hasn't been restarted since then. The restart might come later, when the node
+ * is a primary again. */
+int rolling_check_restarted(struct cli *cli, const struct cli_node *node, const json_t *run_ids);
 
 #endif

@@ -809,7 +809,7 @@ Test(console_batch, an_interrupted_failure_ends_the_batch)
     struct node *primary;
     int replica, port = start_cluster_for_rolling(&primary, &replica);
     const char *script =
-        write_script(scratch_printf("rolling --at %d -- sh -c 'read _ _ _ slotctl _ "
+        write_script(scratch_printf("rolling --no-restart --at %d -- sh -c 'read _ _ _ slotctl _ "
                                     "</proc/$PPID/stat; kill $slotctl; false'\nexec SET a 1\n",
             replica));
     cr_expect_neq(

@@ -39,7 +39,7 @@ static const struct row {
     { "reshard", "--to {primary} --slots 10", 0 },
     { "rebalance", "--by keys --weight {primary}=0", 0 },
     { "failover", "{primary}", 0 },
-    { "rolling", "touch {folder}/touched", 0 },
+    { "rolling", "--no-restart touch {folder}/touched", 0 },
     { "wait", "agreed", READER },
     { "watch", "--timeout 0.1", READER | LINES },
     { "record", "{folder}/recording --timeout 0.1", FILES },

@@ -106,7 +106,7 @@ static const char *replace(struct roles *roles)
 
 static const char *rolling(struct roles *roles)
 {
-    return "rolling --at primaries sleep 0.2";
+    return "rolling --no-restart --at primaries sleep 0.2";
 }
 
 static const char *config_set(struct roles *roles)

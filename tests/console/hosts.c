@@ -124,7 +124,7 @@ static void operations_survive_a_partition_and_a_full_disk(void)
     survive(&full_disk, "rebalance", "");
     survive(&full_disk, scratch_printf("failover %s", first), ""); /* it becomes a replica */
     survive(&full_disk, scratch_printf("failover %s", first), ""); /* and the primary again */
-    survive(&full_disk, scratch_printf("rolling --at %s sleep 0.2", first), "");
+    survive(&full_disk, scratch_printf("rolling --no-restart --at %s sleep 0.2", first), "");
 }
 
 TEST_BOTH(console_hosts, operations_survive_a_partition_and_a_full_disk, LONG_TEST)

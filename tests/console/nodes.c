@@ -289,10 +289,11 @@ static void rolling_command_meets_only_replicas(void)
     struct cluster *cluster = start_cluster();
     int port = cluster_first_port(cluster), replicas = 0;
     const char *roles = scratch_path("roles");
-    cr_expect_eq(slotctl("-p %d --yes rolling sh -c 'redis-cli -p {port} role | head -n 1 >>%s'",
-                     port, roles),
+    cr_expect_eq(
+        slotctl(
+            "-p %d --yes rolling --no-restart sh -c 'redis-cli -p {port} role | head -n 1 >>%s'",
+            port, roles),
         0, "%s", slotctl_output);
-    cr_expect(slotctl_printed("has not been restarted"), "%s", slotctl_output);
     for (char *line = strtok(file_read(roles, NULL), "\n"); line != NULL;
         line = strtok(NULL, "\n")) {
         cr_expect_str_eq(line, "slave");

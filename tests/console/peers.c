@@ -114,7 +114,7 @@ static void ask_all_nodes(void)
     expect_done("-p %d --yes config set masterauth ''", port);
     expect_done("-p %d call DBSIZE", port);
     cr_expect_eq(slotctl("-p %d call FLUSHALL", port), 4, "it asks first: %s", slotctl_output);
-    expect_done("-p %d --yes rolling true", port);
+    expect_done("-p %d --yes rolling --no-restart true", port);
 }
 
 static void import_keys(void)
@@ -623,7 +623,7 @@ Test(console_peers, writes_that_valkey_applies_to_the_wrong_database_are_not_los
     expect_done("-p %d --yes rolling --at %d --full-sync %d true", port, node_port(replica),
         node_port(replica));
     node_expect(replica, "0", "DBSIZE");
-    expect_done("-p %d --yes rolling --at %d true", port, node_port(replica));
+    expect_done("-p %d --yes rolling --no-restart --at %d true", port, node_port(replica));
     cr_expect(slotctl_printed("to the wrong database"), "%s", slotctl_output);
 
     /* If that replica takes over nevertheless, the former primary has the last correct copy. */

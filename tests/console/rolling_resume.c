@@ -20,11 +20,11 @@ Test(console_rolling_resume, a_shell_reads_the_printed_command_as_it_was_typed)
         node_expect(cluster->nodes[i], "OK", "CONFIG SET requirepass word masterauth word");
     const char *options = scratch_printf("-p %d --password-command 'w=word; echo $w'", port);
     const char *output;
-    cr_assert_eq(
-        shell_run(SLOTCTL_LIMIT_MS, &output,
-            "%s %s --yes rolling --at %d sh -c 'test -e go && printf \"[%%s]\" \"$@\"' sh '$d/*' "
-            "'&&' '*' \"it's\" '' $'a\\n\\'b' '~' '{a,b}' -a sesame",
-            console_path(), options, port),
+    cr_assert_eq(shell_run(SLOTCTL_LIMIT_MS, &output,
+                     "%s %s --yes rolling --no-restart --at %d sh -c 'test -e go && printf "
+                     "\"[%%s]\" \"$@\"' sh '$d/*' "
+                     "'&&' '*' \"it's\" '' $'a\\n\\'b' '~' '{a,b}' -a sesame",
+                     console_path(), options, port),
         1, "%s", output);
     cr_assert_eq(slotctl("%s resume 1", options), 1, "%s", slotctl_output);
     const char *line = strstr(slotctl_output, "\nslotctl --");
@@ -43,7 +43,8 @@ Test(console_rolling_resume, no_node_that_is_done_stays_in_the_list)
 {
     struct cluster *cluster = cluster_start(1, 2, "");
     const char *yes = scratch_printf("-p %d --yes", cluster_first_port(cluster));
-    const char *command = scratch_printf("sh -c 'cd %s; test -e go.{port}'", scratch_folder());
+    const char *command =
+        scratch_printf("--no-restart sh -c 'cd %s; test -e go.{port}'", scratch_folder());
     int a = node_port(cluster->nodes[1]), b = node_port(cluster->nodes[2]);
     cr_assert_eq(slotctl("%s rolling --at %d,%d %s", yes, a, b, command), 1, "%s", slotctl_output);
     cr_assert_eq(slotctl("%s rolling --at %d,%d %s", yes, b, a, command), 1, "%s", slotctl_output);
@@ -89,6 +90,26 @@ Test(console_rolling_resume, a_command_that_restarts_another_node_is_not_repeate
         "%s", slotctl_output);
 }
 
+/* Otherwise the replica could be restarted after it has taken over. */
+Test(console_rolling_resume, waits_for_a_late_restart_and_stops_if_there_is_none, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1];
+    const char *output = scratch_path("output");
+    int status;
+    pid_t pid =
+        slotctl_start(output, scratch_printf("-p %d --yes rolling true", node_port(primary)));
+    wait_until(30000, file_exists(output) && strstr(file_read(output, NULL), "to stop") != NULL);
+    cr_expect(node_has_role(primary, "master"));
+    node_stop(replica);
+    node_restart(replica);
+    wait_until(90000, waitpid(pid, &status, WNOHANG) == pid);
+    const char *text = file_read(output, NULL);
+    cr_expect(WEXITSTATUS(status) == 1 &&
+                  strstr(text, scratch_printf("hasn't restarted %d", node_port(primary))) != NULL,
+        "%s", text);
+}
+
 Test(console_rolling_resume, a_replica_is_not_promoted_and_restarted_at_the_same_time)
 {
     struct cluster *cluster = cluster_start(1, 1, "");
@@ -114,8 +135,9 @@ Test(console_rolling_resume, a_replica_is_not_promoted_and_restarted_at_the_same
 static pid_t start_slow_rolling(struct cluster *cluster)
 {
     pid_t pid = slotctl_start(scratch_path("output"),
-        scratch_printf("-p %d --yes rolling --at %d timeout 60 sh -c 'cd %s; touch runs; until "
-                       "test -e go; do sleep 0.02; done'",
+        scratch_printf(
+            "-p %d --yes rolling --no-restart --at %d timeout 60 sh -c 'cd %s; touch runs; until "
+            "test -e go; do sleep 0.02; done'",
             cluster_first_port(cluster), node_port(cluster->nodes[1]), scratch_folder()));
     wait_until(SLOTCTL_LIMIT_MS, access(scratch_path("runs"), F_OK) == 0);
     return pid;
@@ -152,10 +174,10 @@ Test(console_rolling_resume, nohup_protects_slotctl_and_its_command)
 {
     struct cluster *cluster = cluster_start(1, 1, "");
     const char *output;
-    cr_expect_eq(
-        shell_run(SLOTCTL_LIMIT_MS, &output,
-            "sh -c 'exec nohup %s -p %d --yes rolling --at %d sh -c \"kill -HUP $$ \\$$\"'",
-            console_path(), cluster_first_port(cluster), node_port(cluster->nodes[1])),
+    cr_expect_eq(shell_run(SLOTCTL_LIMIT_MS, &output,
+                     "sh -c 'exec nohup %s -p %d --yes rolling --no-restart --at %d sh -c \"kill "
+                     "-HUP $$ \\$$\"'",
+                     console_path(), cluster_first_port(cluster), node_port(cluster->nodes[1])),
         0, "%s", output);
 }
 
@@ -234,7 +256,8 @@ Test(console_rolling_resume, a_replica_that_has_begun_to_skip_writes_is_not_prom
     node_add_config(replica, "rename-command APPEND \"\"\nrename-command UNLINK \"\"\n");
     node_restart(replica);
     slotctl_wait_clean(cluster);
-    cr_expect(slotctl("-p %d --yes rolling --at %d,%d sh -c 'printf \"APPEND b er\\nWAIT 1 0\\n\" "
+    cr_expect(slotctl("-p %d --yes rolling --no-restart --at %d,%d sh -c 'printf \"APPEND b "
+                      "er\\nWAIT 1 0\\n\" "
                       "| redis-cli -p %d'",
                   port, port, node_port(replica), port) == 1 &&
                   slotctl_printed("has rejected a replicated command"),
@@ -282,8 +305,9 @@ Test(console_rolling_resume, ends_if_the_node_is_forgotten_during_its_restart, L
 {
     struct cluster *cluster = cluster_start(1, 1, "");
     int port = node_port(cluster->nodes[1]);
-    cr_expect_eq(slotctl("-p %d --yes rolling --at %d redis-cli -p %d CLUSTER FORGET %s", port,
-                     port, cluster_first_port(cluster), node_id(cluster->nodes[1])),
+    cr_expect_eq(
+        slotctl("-p %d --yes rolling --no-restart --at %d redis-cli -p %d CLUSTER FORGET %s", port,
+            port, cluster_first_port(cluster), node_id(cluster->nodes[1])),
         1, "%s", slotctl_output);
     cr_expect(slotctl_printed("as: unknown"), "%s", slotctl_output);
 }

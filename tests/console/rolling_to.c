@@ -302,7 +302,8 @@ static void expect_refusal(const char *part)
 Test(console_rolling_to, slotd_replaces_redis)
 {
     start_old_cluster("redis-server", 1, "");
-    cr_expect_eq(slotctl("-p %d --yes rolling --to slotd true", port), 1, "%s", slotctl_output);
+    cr_expect_eq(
+        slotctl("-p %d --yes rolling --no-restart --to slotd true", port), 1, "%s", slotctl_output);
     cr_expect(slotctl_printed("after the command, not slotd"), "%s", slotctl_output);
     cr_assert_eq(roll("--to slotd", slotd, NULL), 0, "%s", slotctl_output);
     cr_expect_eq(count_slotd(), 2);

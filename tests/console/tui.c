@@ -569,7 +569,8 @@ Test(tui, runs_other_commands, VARIANT_TEST)
     const char *file = scratch_path("busy");
     file_write_text(file, "");
     pid_t other = slotctl_start("/dev/null",
-        scratch_printf("-p %d --yes rolling --at %d sh -c 'while [ -e %s ]; do sleep 0.1; done'",
+        scratch_printf(
+            "-p %d --yes rolling --no-restart --at %d sh -c 'while [ -e %s ]; do sleep 0.1; done'",
             node_port(owner_of_a), node_port(cluster_replica_of(cluster, owner_of_a)), file));
     press(terminal, "Escape 8", "elsewhere");
     terminal_wait(terminal, SHOW_MS, "run a command for each node");

@@ -278,7 +278,9 @@ Test(versions, a_replica_that_a_full_sync_empties_is_warned_of, LONG_TEST)
     node_resume(old);
     wait_until(20000, strcmp(node_text(old, "DBSIZE"), "0") == 0);
     expect_found(port, "replica-outdated", "warning", "has 0 of 101 keys");
-    cr_expect_eq(slotctl("-p %d --yes --timeout 1 rolling --at %d true", port, node_port(old)), 1);
+    cr_expect_eq(
+        slotctl("-p %d --yes --timeout 1 rolling --no-restart --at %d true", port, node_port(old)),
+        1);
     cr_expect(slotctl_printed("upgrade it by hand"), "%s", slotctl_output);
     expect_done(
         "-p %d --yes config set cluster-replica-no-failover yes --at %d", port, node_port(old));
