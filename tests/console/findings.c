@@ -684,7 +684,7 @@ Test(console_findings, a_replica_without_json_is_no_copy, VARIANT_TEST)
     file_write_text(
         script, scratch_printf(
                     "for key in a b doc; do redis-cli -c -p %d JSON.SET $key . 1; done\n", port));
-    cr_expect_neq(slotctl("-p %d --yes rolling --at replicas sh %s", port, script), 0);
+    cr_expect_neq(slotctl("-p %d --yes rolling --no-restart --at replicas sh %s", port, script), 0);
     cr_expect(slotctl_printed("1 of 2") && !slotctl_printed("2 of 2") &&
                   slotctl_printed("has no JSON module"),
         "%s", slotctl_output);
