@@ -202,11 +202,43 @@ static bool findings_cannot_store(const struct model_node *replica)
     return strstr(replica->figures.link_failure, findings_unstored) != NULL;
 }
 
+/* The replica's primary if that is in turn its replica, as after a start with an old nodes.conf;
+ * otherwise MODEL_NOBODY. */
+static int findings_find_mutual_replica(const struct model *model, const struct model_node *node)
+{
+    int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    const struct model_node *other = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+    return other != NULL && other->replica && node_id_equal(&other->primary, &node->id) &&
+                   finding_has_figures(node) && finding_has_figures(other)
+               ? index
+               : MODEL_NOBODY;
+}
+
+static void findings_add_mutual_replicas(const struct finding_row *row, const struct model *model,
+    struct findings *findings, int a, int b)
+{
+    struct finding_text first = finding_node_name(model, a), second = finding_node_name(model, b);
+    finding_advise(finding_add(findings, row, model, a,
+                       "%s and %s are replicas of each other, so their shard has no primary",
+                       first.text, second.text),
+        "%s. Also %s. Then run CLUSTER FAILOVER TAKEOVER on the node that has the newer data, and "
+        "slotctl fix. The other node's keys will be replaced. A node that was started from an old "
+        "copy of its directory has the older data",
+        recovery_backup_describe_memory(model, a).text,
+        recovery_backup_describe_memory(model, b).text);
+}
+
 static void findings_find_no_link(
     const struct finding_row *row, const struct model *model, struct findings *findings)
 {
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
+        int mutual = findings_find_mutual_replica(model, node);
+        if (mutual != MODEL_NOBODY) {
+            if (i < mutual)
+                findings_add_mutual_replicas(row, model, findings, i, mutual);
+            continue;
+        }
         if (!model_node_is_lost(node) && recovery_is_isolated_with_writes(model, i)) {
             recovery_backup_advise_isolated(
                 finding_add(findings, row, model, i,

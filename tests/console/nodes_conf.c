@@ -588,3 +588,21 @@ Test(console_nodes_conf, replace_names_the_rdb_file_that_redis_has_not_loaded, C
     slotctl("-p %d --dry-run replace %s %s", port, id, node_address(replica));
     cr_expect(slotctl_printed("before anything else, copy the RDB file"), "%s", slotctl_output);
 }
+
+Test(console_nodes_conf, nodes_that_follow_each_other_are_named_with_their_keys, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
+    struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
+    const char *old = file_read(node_path(second, "nodes.conf"), NULL);
+    int port = node_port(first);
+    cr_assert_eq(slotctl("-p %d --yes failover %d", port, port), 0, "%s", slotctl_output);
+    node_expect(second, "OK", "SET b new");
+    wait_until(FINDING_LIMIT_MS, node_in_sync(first, second));
+    node_pause(first);
+    node_kill(second);
+    file_write_text(node_path(second, "nodes.conf"), old);
+    node_restart(second);
+    node_resume(first);
+    expect_found(port, "replica-not-connected", "warning", "are replicas of each other");
+    cr_expect(slotctl_printed(scratch_printf("%d (1 key", port)), "%s", slotctl_output);
+}
