@@ -401,6 +401,20 @@ static bool guard_is_aof_contained(const struct model_node *node, const struct m
     return id[0] != '\0' && own->offset == own->loaded_offset && own->offset <= offset;
 }
 
+/* Whether the holder may lack keys of the node although it has reached the node's offset. */
+static bool guard_has_gaps(const struct model *model, int holder, const struct model_node *node)
+{
+    const struct model_node *other = model->nodes[holder];
+    int primary = guard_primary_of(model, holder);
+    bool has_copied = strcmp(node->figures.replid, other->figures.replid) == 0 ||
+                      strcmp(node->figures.replid, other->figures.replid2) == 0;
+    return model_node_lacks_json(other, node) || model_node_may_lack_writes(other) ||
+           recovery_count_seen_missing(other) > 0 || (other->has_lost_keys && !has_copied) ||
+           (primary != MODEL_NOBODY && recovery_find(model, primary, holder).is_incomplete) ||
+           (guard_is_contained(node, other) &&
+               model_missing_between(&node->figures, &other->figures) > 0);
+}
+
 /* The node doesn't replicate the holder. Key counts can show that the holder lacks writes, but not
  * that it has them all: that takes offsets, or the user's consent. A replica needs neither, because
  * it is only told to follow a holder that has been found to be newer. A holder that is an outdated
@@ -418,12 +432,12 @@ static bool guard_check_holder(
         return error_set(error,
             "%s, which has the keys of the shard, isn't ready: slotctl check shows why",
             holder_name.text);
-    bool lacks_json = model_node_lacks_json(other, node); /* whatever its offset is */
-    if (!lacks_json &&
+    bool has_gaps = guard_has_gaps(model, holder, node);
+    if (!has_gaps &&
         (node->replica ? guard_is_ahead(other, node) : guard_is_contained(node, other)))
         return true;
     int primary = guard_primary_of(model, holder);
-    bool behind = lacks_json || (!node->replica && guard_is_ahead(node, other)) ||
+    bool behind = has_gaps || (!node->replica && guard_is_ahead(node, other)) ||
                   (primary != MODEL_NOBODY &&
                       recovery_find(model, primary, holder).copy != RECOVERY_FULL_COPY);
     bool may_have_all =

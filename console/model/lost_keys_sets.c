@@ -97,16 +97,27 @@ static bool lost_keys_has_later_writes(
 
 /* Redis and Valkey replicas report no average TTL. A wrong guess causes a warning at worst. And a
  * replica's own SAVE doesn't put its writes into the primary's file. */
+/* While clients write, a comparison can overlook keys, so it lowers an earlier count only as far as
+ * it proves. */
+static int64_t lost_keys_count_known_missing(
+    const struct model *model, const struct model_node *replica)
+{
+    const struct model_node *primary = model_primary_to_compare(model, replica);
+    int64_t earlier = recovery_count_seen_missing(replica);
+    if (primary == NULL)
+        return earlier;
+    int64_t most = primary->figures.keys - replica->figures.keys +
+                   model_keys_in_doubt(&primary->figures, &replica->figures);
+    return MAX(model_missing_keys(model, replica), MIN(earlier, most));
+}
+
 struct model_last_seen lost_keys_summarize(const struct model *model, int index)
 {
     enum { GUESSED_TTL_MS = 24 * 3600 * 1000 };
     const struct model_node *node = model->nodes[index],
                             *owner = lost_keys_find_slot_owner(model, index);
     struct model_last_seen own = recovery_last_known(node), primary = recovery_last_known(owner);
-    if (model_primary_to_compare(model, node) != NULL)
-        own.missing_keys = model_missing_keys(model, node);
-    else if (node->replica)
-        own.missing_keys = recovery_count_seen_missing(node);
+    own.missing_keys = node->replica ? lost_keys_count_known_missing(model, node) : 0;
     if (owner == node) {
         if (node->figures.replicated_bytes <= 0 && node->figures.second_offset <= 0 &&
             node->figures.uptime >= 0 && recovery_started_empty(node))

@@ -181,7 +181,7 @@ bool recovery_was_incomplete(
            !may_be_flushed && model_missing_between(&its, &own) > primary->keys / 20;
 }
 
-/* A full sync begins a new backlog. */
+/* A full sync begins a new backlog, but so does a restart. A full backlog may have wrapped. */
 int64_t recovery_count_seen_missing(const struct model_node *node)
 {
     const struct model_last_seen *seen = &node->last_seen;
@@ -190,7 +190,8 @@ int64_t recovery_count_seen_missing(const struct model_node *node)
                          strcmp(seen->replid, recovery_history_of(own)) == 0 ||
                          strcmp(seen->replid, recovery_find_branch(node).replid) == 0;
     bool may_have_synced =
-        own->backlog_start > seen->offset && own->keys - seen->keys >= seen->missing_keys;
+        own->backlog_start > seen->offset && 2 * own->backlog_used < own->backlog_size &&
+        (strcmp(seen->run_id, node->run_id) == 0 || own->keys - seen->keys >= seen->missing_keys);
     return has_same_data && !may_have_synced ? seen->missing_keys : 0;
 }
 
@@ -572,6 +573,8 @@ static bool recovery_is_rival(const struct model *model, int primary, int other,
            (!recovery_has_same_history(node, model->nodes[replica]) ||
                node->figures.offset > model->nodes[replica]->figures.offset ||
                model_count_misplaced(node, model->nodes[replica]) > 0 ||
+               (other != replica &&
+                   recovery_is_incomplete(model, model->nodes[primary], model->nodes[replica])) ||
                recovery_has_more(model, primary, other, replica));
 }
 

@@ -431,7 +431,7 @@ static void step_failover_on_info(
     } else {
         snprintf(why, sizeof why,
             "at least %s would be lost: the replica is missing them, although it has received the "
-            "writes. Replace it with a node that runs the same server as its primary",
+            "writes. Run slotctl check while few clients write: it shows the repair",
             format_keys(&keys, operation->comparison.missing));
         step_failover_fail(operation, why);
     }

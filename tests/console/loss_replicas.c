@@ -369,6 +369,9 @@ Test(loss_replicas, a_few_missing_keys_are_remembered_after_the_primary_fails, C
     struct node *replica = start_replica_that_skips(8);
     int port = node_port(replica);
     node_expect(replica, "OK", "CONFIG RESETSTAT");
+    node_expect(replica, "OK", "CONFIG SET repl-backlog-size 16kb");
+    cluster_fill(cluster, "{06S}wraps", 3000);
+    wait_until(20000, node_in_sync(replica, cluster->nodes[0]));
     node_kill(cluster->nodes[0]);
     for (int i = 0; i < 2; i++)
         cr_expect(slotctl("-p %d --yes failover %d --takeover", port, port) == 1 &&
@@ -376,6 +379,49 @@ Test(loss_replicas, a_few_missing_keys_are_remembered_after_the_primary_fails, C
             "%s", slotctl_output);
     node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
     expect_found(port, "keys-lost", "warning", "has lost at least 8 keys");
+}
+
+Test(loss_replicas, a_sibling_of_an_incomplete_replica_is_saved_even_if_it_is_behind, CASE_TEST)
+{
+    struct node *replica = start_replica_that_skips(8), *primary = cluster->nodes[0];
+    struct node *sibling = cluster_add_node(cluster, NULL);
+    int port = node_port(replica);
+    node_expect(replica, "OK", "CONFIG RESETSTAT");
+    cr_assert_eq(
+        slotctl("-p %d --yes add %s --to %d", port, node_address(sibling), node_port(primary)), 0,
+        "%s", slotctl_output);
+    wait_until(20000, node_in_sync(sibling, primary));
+    node_expect(sibling, "OK", "CONFIG SET masteruser nobody masterauth wrong");
+    node_integer(sibling, "CLIENT KILL TYPE master");
+    cluster_fill(cluster, "{06S}later", 100);
+    wait_until(20000, node_in_sync(replica, primary));
+    node_kill(primary);
+    slotctl("-p %d --dry-run failover %d --takeover --accept-loss", port, port);
+    cr_expect(
+        slotctl_printed(scratch_printf("%d (408 keys", node_port(sibling))), "%s", slotctl_output);
+}
+
+/* Offsets alone would show that the successor has all writes of the RDB file. */
+Test(loss_replicas, replace_keeps_the_keys_that_an_incomplete_successor_lacks, CASE_TEST)
+{
+    struct node *replica = start_replica_that_skips(8), *primary = cluster->nodes[0];
+    const char *id = scratch_printf("%s", node_id(primary));
+    node_expect(replica, "OK", "CONFIG RESETSTAT");
+    node_expect(primary, "OK", "SAVE");
+    node_kill(primary);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, strstr(node_text(replica, "CLUSTER INFO"), "cluster_state:ok") != NULL);
+    for (int i = 0; i < 20; i++)
+        node_expect(replica, "OK", "SET {06S}new%d value", i);
+    node_add_config(primary, "appendonly no\n");
+    cr_assert_eq(unlink(node_path(primary, "nodes.conf")), 0);
+    node_launch(primary);
+    expect_found(node_port(replica), "node-down", "warning", "has lost its address");
+    cr_expect(
+        slotctl("-p %d --yes replace %s %s", node_port(replica), id, node_address(primary)) == 1 &&
+            slotctl_printed("has 408 keys"),
+        "%s", slotctl_output);
+    cr_expect_eq(node_integer(primary, "DBSIZE"), 408);
 }
 
 Test(loss_replicas, a_replica_that_evicts_is_not_emptied_in_vain, CASE_TEST)
