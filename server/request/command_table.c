@@ -161,6 +161,10 @@ bool command_rename(const struct bytes *words, size_t count, struct error *error
     struct bytes name = words[2];
     if (memchr(name.data, '\0', name.len))
         return error_set(error, "the name of a command can't contain a NUL byte");
+    if ((bytes_is(name, "ping") || bytes_is(name, "replconf")) &&
+        command_find_original(name.data, name.len) != found)
+        return error_set(error, "PING and REPLCONF are reserved for replication, so another "
+                                "command can't be given one of these names");
     struct command_entry *entry = &command_entries[found->id];
     const char *before = entry->called;
     entry->called = NULL;
