@@ -3,6 +3,7 @@
 #include "common/memory.h"
 #include "console/cli/cli_nodes.h"
 #include "console/client/reply.h"
+#include "console/model/capacity.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -149,6 +150,24 @@ static void cli_functions_load_in_any_order(
     }
 }
 
+/* Sets keys->failure if a primary might evict keys for the libraries. */
+static void cli_functions_check_room(
+    const struct cli_functions *functions, const struct cli_nodes *nodes, struct cli_keys *keys)
+{
+    struct error why;
+    size_t len = 0;
+    for (size_t i = 0; i < functions->count; i++)
+        len += functions->codes[i].len;
+    for (size_t i = 0; i < nodes->count && keys->failure[0] == '\0'; i++) {
+        const struct cli_node *node = &nodes->items[i];
+        if (cli_room_is_watched(keys->room, model_find_id(keys->cli->model, &node->id)) &&
+            !cli_room_ask(keys->room, &node->address, "the function libraries",
+                capacity_for_libraries(len), &why))
+            snprintf(keys->failure, sizeof keys->failure, "%.399s", why.text);
+    }
+    cli_room_forget_budgets(keys->room);
+}
+
 bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, bool replace,
     struct cli_keys *keys, struct error *refusal)
 {
@@ -159,6 +178,7 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
     bool may_reorder = replace;
     if (count > 0 && cli_nodes_choose_primaries(cli, &nodes) != CLI_DONE)
         snprintf(keys->failure, sizeof keys->failure, "%.399s", cli->error);
+    cli_functions_check_room(functions, &nodes, keys);
     for (size_t i = 0; i < count && keys->failure[0] == '\0'; i++) {
         const struct cli_node *failed = NULL;
         bool there = false, is_everywhere = false;
@@ -210,7 +230,7 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
     }
     cli_nodes_free(&nodes);
     cli_set(cli, "functions", json_integer((json_int_t)count));
-    if (count > 0)
+    if (loaded + known + refused.count > 0)
         cli_print(cli, "function libraries: %zu restored, %zu already existed%s%s\n", loaded, known,
             refused.count > 0 ? "; refused: " : "", refused.names);
     if (differing.count > 0)

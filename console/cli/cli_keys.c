@@ -328,22 +328,29 @@ int64_t cli_keys_limit(const struct cli_keys *keys, size_t len)
     return limit + (int64_t)len * 1000 / BYTES_PER_SECOND;
 }
 
+static bool cli_keys_ask_room(struct cli_keys *keys, const struct address *node, unsigned database,
+    struct bytes name, int64_t need, struct error *why)
+{
+    struct cli_key_list key = {};
+    char what[sizeof "the key " + sizeof key.names];
+    cli_key_list_add(&key, database, name);
+    snprintf(what, sizeof what, "the key %s", key.names);
+    return cli_room_ask(keys->room, node, what, need, why);
+}
+
 /* The key needs room on the next node, too. */
 static bool cli_keys_on_redirect(void *context, const struct address *next, struct error *error)
 {
     const struct cli_keys_request *request = context;
     struct cli_keys *keys = request->keys;
     struct bytes name = buffer_bytes(&request->name);
-    struct cli_key_list key = {};
     slot_set_add(&keys->rerouted, slot_of_key(name));
     if (request->payload.len == 0 ||
         !cli_room_is_watched(keys->room, model_find_address(keys->cli->model, next)))
         return true;
     int64_t need = cli_room_need(name, buffer_bytes(&request->payload));
-    if (cli_room_take(keys->room, next, need))
-        return true;
-    cli_key_list_add(&key, request->database, name);
-    return cli_room_ask(keys->room, next, key.names, need, error);
+    return cli_room_take(keys->room, next, need) ||
+           cli_keys_ask_room(keys, next, request->database, name, need, error);
 }
 
 static void cli_keys_send_redirected(struct cli_keys *keys)
@@ -439,9 +446,7 @@ static bool cli_keys_find_room(
     int64_t need = cli_room_need(name, payload);
     if (cli_room_take(keys->room, &owner, need))
         return true;
-    struct cli_key_list key = {};
-    cli_key_list_add(&key, database, name);
-    if (cli_keys_finish(keys) && !cli_room_ask(keys->room, &owner, key.names, need, &why))
+    if (cli_keys_finish(keys) && !cli_keys_ask_room(keys, &owner, database, name, need, &why))
         cli_keys_keep_failure(keys, why.text);
     return keys->failure[0] == '\0';
 }

@@ -251,8 +251,8 @@ void cli_room_forget_budgets(struct cli_room *room)
 }
 
 /* Sets the node's budget from its reply to INFO. */
-static bool cli_room_read_info(
-    struct cli_room_node *node, struct bytes info, const char *key, int64_t need, struct error *why)
+static bool cli_room_read_info(struct cli_room_node *node, struct bytes info, const char *what,
+    int64_t need, struct error *why)
 {
     struct bytes policy;
     struct format size, needed;
@@ -271,13 +271,13 @@ static bool cli_room_read_info(
     return !node->limited || left - RESERVE >= need ||
            error_set(why,
                "stopped, because %s has only %s left below its maxmemory, and might evict keys: "
-               "the key %s is estimated to need up to %s while it is written. Raise the maxmemory, "
+               "writing %s is estimated to need up to %s. Raise the maxmemory, "
                "or add --accept-loss",
-               node->name, format_bytes(&size, left > 0 ? left : 0), key,
+               node->name, format_bytes(&size, left > 0 ? left : 0), what,
                format_bytes(&needed, need + RESERVE));
 }
 
-bool cli_room_ask(struct cli_room *room, const struct address *address, const char *key,
+bool cli_room_ask(struct cli_room *room, const struct address *address, const char *what,
     int64_t need, struct error *why)
 {
     struct cli_room_node *node = cli_room_at(room, address);
@@ -287,7 +287,7 @@ bool cli_room_ask(struct cli_room *room, const struct address *address, const ch
     if (reply == NULL)
         return false;
     bool ok = !reply_is_error(reply) && reply_text(reply, &info)
-                  ? cli_room_read_info(node, info, key, need, why)
+                  ? cli_room_read_info(node, info, what, need, why)
                   : error_set(why, "%s refuses INFO, so its free memory isn't known", node->name);
     freeReplyObject(reply);
     return ok;

@@ -143,6 +143,14 @@ struct finding_text capacity_advise_on_promotion(const struct model *model, int 
     return text;
 }
 
+/* The code is in the request, in the library, in the replication stream, and in the reply to
+ * FUNCTION LIST. */
+int64_t capacity_for_libraries(size_t len)
+{
+    enum { COPIES = 4, CONNECTIONS = 128 * 1024 };
+    return COPIES * (int64_t)len + CONNECTIONS;
+}
+
 int64_t capacity_unfilled_backlog(const struct model_node *node)
 {
     const struct model_figures *own = &node->figures;

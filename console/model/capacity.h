@@ -15,6 +15,8 @@ enum capacity_room capacity_find_room(const struct model_node *node, int64_t byt
 enum { CAPACITY_KEY_OVERHEAD = 48 };
 /* The bytes that the node needs for each slot with keys, besides the keys themselves. */
 int64_t capacity_slot_overhead(const struct model_node *node);
+/* The bytes that a node may need while it loads function libraries with `len` bytes of code. */
+int64_t capacity_for_libraries(size_t len);
 /* Keys that a move, a restore or an import will write to a node. */
 struct capacity_arrival {
     int64_t bytes;

@@ -573,8 +573,9 @@ static void plan_build_note_small_replicas(struct plan *plan, const struct model
             capacity_find_room(node, arrival.bytes, arrival.expiring) == CAPACITY_EVICTS)
             plan_note(plan,
                 "warning: the keys may exceed the maxmemory of replica %s, which would then evict "
-                "some after a failover. Raise its limit first",
-                finding_node_name(model, i).text);
+                "some%s. Raise its limit first",
+                finding_node_name(model, i).text,
+                model_node_ignores_maxmemory(node) ? " after a failover" : "");
     }
 }
 

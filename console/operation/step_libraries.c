@@ -3,6 +3,8 @@
  * loads, because another part of the operation may have loaded the same ones. */
 #include "common/text.h"
 #include "console/client/reply.h"
+#include "console/model/capacity.h"
+#include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/model/model.h"
 #include "console/model/permission.h"
@@ -95,6 +97,31 @@ static void step_libraries_on_loaded(
         text_print(operation->disagreement, sizeof operation->disagreement, "%s", error);
 }
 
+/* Fails if the target of a move might evict keys for those of these libraries that it lacks. */
+static bool step_libraries_check_room(
+    const struct operation *operation, const redisReply *libraries, struct error *why)
+{
+    const struct plan_step *step = step_current(operation);
+    size_t len = 0;
+    if (step->kind != PLAN_MOVE || !step_room_is_limited(operation))
+        return true;
+    for (size_t i = 0; i < libraries->elements; i++) {
+        struct bytes name = step_libraries_field(libraries->element[i], "library_name");
+        if (json_object_getn(operation->libraries.codes, name.data, name.len) == NULL)
+            len += step_libraries_field(libraries->element[i], "library_code").len;
+    }
+    int64_t need = capacity_for_libraries(len);
+    struct format size;
+    return len == 0 ||
+           capacity_find_room(step_node_in_model(operation, step->node), need, false) !=
+               CAPACITY_EVICTS ||
+           error_set(why,
+               "%s might evict keys for the function libraries of %s, which need up to %s while "
+               "they are loaded. Raise its maxmemory before you continue",
+               step_node_name(operation, step->node), step_node_name(operation, step->peer),
+               format_bytes(&size, need));
+}
+
 static void step_libraries_on_target(
     struct operation *operation, int node, redisReply *reply, const char *error, void *context);
 
@@ -106,6 +133,12 @@ static void step_libraries_on_source(
     char lack[320] = "";
     if (error != NULL) {
         step_libraries_end_unlisted(operation, reply, error);
+        return;
+    }
+    struct error refusal;
+    if (loads && !step_libraries_check_room(operation, reply, &refusal)) {
+        operation->libraries.are_lacking = true;
+        operation->libraries.next(operation, refusal.text);
         return;
     }
     for (size_t i = 0; i < reply->elements; i++) {

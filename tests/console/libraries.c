@@ -110,3 +110,25 @@ Test(console_libraries, a_function_that_has_moved_to_another_library_is_imported
         node_expect(target, "b", "FCALL g 0");
     }
 }
+
+Test(console_libraries, no_key_is_evicted_for_a_library, CASE_TEST)
+{
+    enum { CODE = 2000000, ROOM = 1000000, KEYS = 500 };
+    struct cluster *cluster = cluster_start(2, 0, "");
+    struct node *source = cluster->nodes[0], *target = cluster->nodes[1], *old = node_start("");
+    const char *library = scratch_printf("%s --%0*d", library_returning(1), CODE, 0);
+    const char *commands[] = { scratch_printf("reshard --to %d --range 0", node_port(target)),
+        scratch_printf("import %s", node_address(old)),
+        scratch_printf("restore %s", node_path(old, "dump.rdb")) };
+    node_expect(source, "lib", "FUNCTION LOAD %s", library);
+    node_expect(old, "lib", "FUNCTION LOAD %s", library);
+    node_expect(old, "OK", "SAVE");
+    cluster_fill(cluster, "{a}k", KEYS);
+    node_expect(target, "OK", "CONFIG SET maxmemory %lld",
+        (long long)node_info_number(target, "used_memory") + ROOM);
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
+        cr_expect(slotctl("-p %d --yes %s", node_port(source), commands[i]) == 1 &&
+                      slotctl_printed("might evict keys"),
+            "%s", slotctl_output);
+    cr_expect_eq(node_integer(target, "DBSIZE"), KEYS);
+}
