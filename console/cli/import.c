@@ -435,6 +435,7 @@ static int import_copy_all(void *context)
     struct format size, count;
     struct cli_keys total;
     cli_keys_init(&total, cli, import->replace);
+    total.room = &import->room;
     import->largest = cli_keys_find_largest(cli);
     cli_room_begin(&import->room);
     import_check_plan(import);

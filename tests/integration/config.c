@@ -83,12 +83,13 @@ Test(config, rename_command_applies_only_to_clients)
         node_expect(node, "0", "EXISTS gone c");
     }
     static const char *const wrong[] = { "rename-command NOSUCH x", "rename-command GET SET",
-        "rename-command GET", "rename-command GET \"\" more",
-        "rename-command PING p\nrename-command SET ping" };
+        "rename-command GET", "rename-command GET \"\" more" };
     for (size_t i = 0; i < sizeof(wrong) / sizeof(*wrong); i++) {
         const char *log = node_expect_refusal(node_prepare("%s\n", wrong[i]), "");
         cr_expect_not_null(strstr(log, wrong[i]), "%s is not shown in:\n%s", wrong[i], log);
     }
+    node_expect_refusal(node_prepare("rename-command PING p\nrename-command SET ping\n"),
+        "reserved for replication");
 }
 
 /* People hide commands behind long random names. */
