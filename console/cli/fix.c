@@ -442,13 +442,25 @@ static void fix_leave_effects(struct fix *fix)
     }
 }
 
+static bool fix_sees_other_copy(const struct model *model)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (recovery_is_last_copy(model, i) || recovery_has_orphaned_keys(model, i) ||
+            model->nodes[i]->figures.copy_keys > 0)
+            return true;
+    return false;
+}
+
 static void fix_print_emptied(const struct fix *fix, const char *start)
 {
     if (fix->emptied > 0 && !fix->cli->options.dry_run)
         cli_print(fix->cli,
             "%sno keys were found for %u of the slots that had no owner: any keys that they "
-            "contained are lost%s\n",
+            "contained are lost%s%s\n",
             start, fix->emptied,
+            fix_sees_other_copy(fix->cli->model) ? ", unless a replica or a dump.rdb.replaced-* "
+                                                   "file still has them: see slotctl check"
+                                                 : "",
             fix->lost && fix->done > 1 ? ". See above for other possible losses" : "");
 }
 

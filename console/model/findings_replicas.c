@@ -1,4 +1,5 @@
 /* What can be wrong with replication. */
+#include "common/text.h"
 #include "console/model/capacity.h"
 #include "console/model/findings.h"
 
@@ -202,30 +203,40 @@ static bool findings_cannot_store(const struct model_node *replica)
     return strstr(replica->figures.link_failure, findings_unstored) != NULL;
 }
 
-/* The replica's primary if that is in turn its replica, as after a start with an old nodes.conf;
- * otherwise MODEL_NOBODY. */
-static int findings_find_mutual_replica(const struct model *model, const struct model_node *node)
+/* Valkey 8 can become a primary on the cluster bus without ending its replication. */
+static void findings_find_cycle(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
 {
-    int index = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
-    const struct model_node *other = index != MODEL_NOBODY ? model->nodes[index] : NULL;
-    return other != NULL && other->replica && node_id_equal(&other->primary, &node->id) &&
-                   finding_has_figures(node) && finding_has_figures(other)
-               ? index
-               : MODEL_NOBODY;
-}
-
-static void findings_add_mutual_replicas(const struct finding_row *row, const struct model *model,
-    struct findings *findings, int a, int b)
-{
-    struct finding_text first = finding_node_name(model, a), second = finding_node_name(model, b);
-    finding_advise(finding_add(findings, row, model, a,
-                       "%s and %s are replicas of each other, so their shard has no primary",
-                       first.text, second.text),
-        "%s. Also %s. Then run CLUSTER FAILOVER TAKEOVER on the node that has the newer data, and "
-        "slotctl fix. The other node's keys will be replaced. A node that was started from an old "
-        "copy of its directory has the older data",
-        recovery_backup_describe_memory(model, a).text,
-        recovery_backup_describe_memory(model, b).text);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        int other = model_find_mutual_replica(model, model->nodes[i]);
+        if (other == MODEL_NOBODY || (model->nodes[other]->replica && other < i))
+            continue;
+        struct finding_text first = finding_node_name(model, i),
+                            second = finding_node_name(model, other), choice;
+        struct finding *finding;
+        if (model->nodes[other]->replica) {
+            finding = finding_add(findings, row, model, i,
+                "%s and %s are replicas of each other, so their shard has no primary", first.text,
+                second.text);
+            text_print(choice.text, sizeof choice.text,
+                "run CLUSTER FAILOVER TAKEOVER on the node that has the newer data");
+        } else {
+            finding = finding_add(findings, row, model, i,
+                "%s is the primary of %s in CLUSTER NODES, but a replica in INFO, so it refuses "
+                "writes",
+                second.text, first.text);
+            text_print(choice.text, sizeof choice.text,
+                "run CLUSTER FAILOVER TAKEOVER on %s if it has the newer data; otherwise, restart "
+                "%s",
+                first.text, second.text);
+        }
+        finding_advise(finding,
+            "%s. Also %s. Then %s. The other node's keys will be replaced. A node that was started "
+            "from an old copy of its directory has the older data. Finally, run slotctl check "
+            "again",
+            recovery_backup_describe_memory(model, i).text,
+            recovery_backup_describe_memory(model, other).text, choice.text);
+    }
 }
 
 static void findings_find_no_link(
@@ -233,12 +244,8 @@ static void findings_find_no_link(
 {
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_node *node = model->nodes[i];
-        int mutual = findings_find_mutual_replica(model, node);
-        if (mutual != MODEL_NOBODY) {
-            if (i < mutual)
-                findings_add_mutual_replicas(row, model, findings, i, mutual);
+        if (model_find_mutual_replica(model, node) != MODEL_NOBODY)
             continue;
-        }
         if (!model_node_is_lost(node) && recovery_is_isolated_with_writes(model, i)) {
             recovery_backup_advise_isolated(
                 finding_add(findings, row, model, i,
@@ -721,6 +728,8 @@ static void findings_find_refused_info(
 const struct finding_row findings_of_replicas[] = {
     { "no-replica", FINDING_WARNING, 2000, findings_find_no_replica,
         "nothing, until this primary fails", FINDING_AT_NODE },
+    { "replica-cycle", FINDING_PROBLEM, LINK_MS, findings_find_cycle, "writes to this shard fail",
+        FINDING_AT_NODE },
     { "replica-not-connected", FINDING_WARNING, LINK_MS, findings_find_no_link,
         "stale values, if they read from replicas", FINDING_AT_NODE },
     { "replica-outdated", FINDING_WARNING, LINK_MS, findings_find_outdated_candidate,

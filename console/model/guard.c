@@ -171,6 +171,11 @@ static bool guard_check_replica(const struct model *model, int node, struct erro
     if (primary == MODEL_NOBODY)
         return true;
     bool lost = model_node_is_lost(model->nodes[primary]);
+    if (model_find_mutual_replica(model, model->nodes[node]) != MODEL_NOBODY)
+        return error_set(error,
+            "%s may have the newest copy of its shard's keys, because its primary %s is itself a "
+            "replica: slotctl check shows how to repair this",
+            finding_node_name(model, node).text, finding_node_name(model, primary).text);
     if (replica_json_is_only_copy(model, node))
         return error_set(error,
             "%s. Run slotctl failover %s first; if nobody needs them, stop the replica",

@@ -156,6 +156,23 @@ int64_t model_missing_between(
     return missing > 0 ? missing : 0;
 }
 
+static bool model_is_disconnected_replica(const struct model_node *node)
+{
+    return finding_has_figures(node) && node->figures.replica && !node->figures.link_up &&
+           !node->figures.loading;
+}
+
+int model_find_mutual_replica(const struct model *model, const struct model_node *replica)
+{
+    int index = replica->replica ? model_find_id(model, &replica->primary) : MODEL_NOBODY;
+    const struct model_node *other = index != MODEL_NOBODY ? model->nodes[index] : NULL;
+    return other != NULL && model_is_disconnected_replica(replica) &&
+                   model_is_disconnected_replica(other) &&
+                   (!other->replica || node_id_equal(&other->primary, &replica->id))
+               ? index
+               : MODEL_NOBODY;
+}
+
 const struct model_node *model_primary_to_compare(
     const struct model *model, const struct model_node *replica)
 {

@@ -237,6 +237,15 @@ static bool plan_repair_finds_keys(const struct repair *repair)
         "these slots should have about %s keys, but all known nodes together have %s. If the keys "
         "are on a forgotten node, assigning the slots would delete them. %s",
         format_count(&most, expected), format_count(&few, found), plan_repair_rejoin_advice);
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->replica && node->figures.copy_keys * SHARE >= expected)
+            text_print(why, sizeof why,
+                "these slots should have about %s keys, but all known nodes together have %s. They "
+                "may be in %.60s on %s: copy that file, and restore it after the repair. If a node "
+                "was removed with CLUSTER FORGET, run slotctl -h THAT_NODE fix first instead",
+                most.text, few.text, node->figures.copy_file, finding_node_name(model, i).text);
+    }
     if (plan_repair_accepts_all(repair)) {
         repair->plan->abandoned_keys = expected - found;
         repair->plan->has_seen_abandoned = expected == seen || 2 * lost >= expected;

@@ -589,7 +589,7 @@ Test(console_nodes_conf, replace_names_the_rdb_file_that_redis_has_not_loaded, C
     cr_expect(slotctl_printed("before anything else, copy the RDB file"), "%s", slotctl_output);
 }
 
-Test(console_nodes_conf, nodes_that_follow_each_other_are_named_with_their_keys, CASE_TEST)
+static void expect_cycle_to_be_found(const char *text)
 {
     struct cluster *cluster = cluster_start(1, 1, "repl-diskless-sync-delay 0\n");
     struct node *first = cluster->nodes[0], *second = cluster->nodes[1];
@@ -603,6 +603,20 @@ Test(console_nodes_conf, nodes_that_follow_each_other_are_named_with_their_keys,
     file_write_text(node_path(second, "nodes.conf"), old);
     node_restart(second);
     node_resume(first);
-    expect_found(port, "replica-not-connected", "warning", "are replicas of each other");
+    expect_found(port, "replica-cycle", "problem", text);
     cr_expect(slotctl_printed(scratch_printf("%d (1 key", port)), "%s", slotctl_output);
+    slotctl("-p %d --yes fix slots-lost", port);
+    cr_expect_eq(slotctl("-p %d --yes remove %d", port, port), 1, "%s", slotctl_output);
+    cr_expect_eq(node_integer(first, "DBSIZE"), 1);
+}
+
+Test(console_nodes_conf, nodes_that_follow_each_other_keep_their_keys, CASE_TEST)
+{
+    expect_cycle_to_be_found("are replicas of each other");
+}
+
+Test(console_nodes_conf, nodes_of_valkey_8_that_follow_each_other_keep_their_keys, CASE_TEST)
+{
+    setenv("SERVER", node_find_peer("valkey-8"), 1);
+    expect_cycle_to_be_found("but a replica in INFO");
 }
