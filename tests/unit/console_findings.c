@@ -1069,7 +1069,7 @@ Test(console_findings, each_has_a_test)
     static const char *const files[] = { "findings", "findings_load", "findings_growth", "fix",
         "connect", "nodes", "takeover", "recovery", "atomic_moves", "membership", "tls",
         "interrupted", "move_counts", "loss_reports", "loss_replicas", "io_errors", "snapshots",
-        "permissions", "member_files", "wrong_address", "versions" };
+        "permissions", "member_files", "wrong_address", "versions", "nodes_conf" };
     const struct finding_row *row;
     const char *tests = "";
     for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
