@@ -2,6 +2,7 @@
 
 #include "common/memory.h"
 #include "console/cli/cli_nodes.h"
+#include "console/client/client.h"
 #include "console/client/reply.h"
 #include "console/model/capacity.h"
 #include <ctype.h>
@@ -133,6 +134,30 @@ bool cli_functions_check_versions(
     return ok;
 }
 
+/* Sends a write to the primaries. If one has just been demoted, `nodes` are chosen again, and the
+ * write is repeated on all of them. */
+static void cli_functions_write(
+    struct cli *cli, struct cli_nodes *nodes, const struct bytes *argv, size_t argc)
+{
+    enum { RETRIES = 10, RETRY_MS = 100 };
+    for (int retries = 0;; retries++) {
+        struct cli_nodes current = {};
+        bool was_demoted = false;
+        cli_nodes_ask(cli, nodes, argv, argc);
+        for (size_t i = 0; i < nodes->count; i++)
+            was_demoted |= reply_error_is(nodes->items[i].reply, "READONLY");
+        if (!was_demoted || retries == RETRIES)
+            return;
+        client_run_for(cli->client, RETRY_MS);
+        if (cli_nodes_choose_primaries(cli, &current) != CLI_DONE) {
+            cli_nodes_free(&current);
+            return;
+        }
+        cli_nodes_free(nodes);
+        *nodes = current;
+    }
+}
+
 /* A function may have moved to another library, which can be loaded only once the first one has
  * been replaced. Loads the libraries that succeed in some order, and reports nothing. */
 static void cli_functions_load_in_any_order(
@@ -206,11 +231,11 @@ bool cli_functions_load(struct cli *cli, const struct cli_functions *functions, 
         }
         if (other != NULL)
             cli_key_list_add(&differing, 0, cli_functions_name(argv[argc]));
-        cli_nodes_ask(cli, &nodes, argv, argc + 1);
+        cli_functions_write(cli, &nodes, argv, argc + 1);
         if (may_reorder && cli_functions_have_conflict(&nodes)) {
             may_reorder = false;
             cli_functions_load_in_any_order(cli, &nodes, functions);
-            cli_nodes_ask(cli, &nodes, argv, argc + 1);
+            cli_functions_write(cli, &nodes, argv, argc + 1);
         }
         for (size_t j = 0; j < nodes.count; j++)
             if (cli_functions_are_known(&nodes.items[j]))
@@ -244,7 +269,7 @@ bool cli_functions_delete(struct cli *cli, struct bytes name, struct cli_keys *k
     struct bytes argv[] = { BYTES("FUNCTION"), BYTES("DELETE"), name };
     struct cli_nodes nodes = {};
     if (cli_nodes_choose_primaries(cli, &nodes) == CLI_DONE)
-        cli_nodes_ask(cli, &nodes, argv, 3);
+        cli_functions_write(cli, &nodes, argv, 3);
     else
         snprintf(keys->failure, sizeof keys->failure, "%.399s", cli->error);
     for (size_t i = 0; i < nodes.count && keys->failure[0] == '\0'; i++) {

@@ -132,3 +132,22 @@ Test(console_libraries, no_key_is_evicted_for_a_library, CASE_TEST)
             "%s", slotctl_output);
     cr_expect_eq(node_integer(target, "DBSIZE"), KEYS);
 }
+
+Test(console_libraries, an_import_loads_them_on_the_successor_of_a_demoted_primary, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(1, 1, "");
+    struct node *primary = cluster->nodes[0], *replica = cluster->nodes[1], *old = node_start("");
+    const char *output = scratch_path("output");
+    int status;
+    node_expect(old, "lib", "FUNCTION LOAD %s", library_returning(1));
+    node_expect(primary, "OK", "CLIENT PAUSE 600000 WRITE");
+    pid_t pid = slotctl_start(
+        output, scratch_printf("-p %d --yes import %s", node_port(primary), node_address(old)));
+    wait_until(30000, node_info_number(primary, "blocked_clients") > 0);
+    node_expect(replica, "OK", "CLUSTER FAILOVER TAKEOVER");
+    wait_until(20000, node_has_role(primary, "slave"));
+    node_expect(primary, "OK", "CLIENT UNPAUSE");
+    waitpid(pid, &status, 0);
+    cr_expect_eq(status, 0, "%s", file_read(output, NULL));
+    node_expect(replica, "1", "FCALL f 0");
+}
