@@ -8,6 +8,7 @@
 #include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/model/model.h"
+#include "console/model/old_views.h"
 #include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
 #include <stdio.h>
@@ -104,10 +105,10 @@ static bool findings_is_obstacle(const struct finding *finding)
 /* The order in which kinds are checked. A cause has to be found before its effects. Among findings
  * of equal severity, earlier kinds are shown first. */
 static const struct finding_row *const findings_tables[] = { findings_of_obstacles,
-    findings_of_hidden_keys, findings_of_slots, findings_of_misplaced_keys, findings_of_data,
-    findings_of_nodes, findings_of_gossip, findings_of_certificates, findings_of_writes,
-    findings_of_replicas, findings_of_clients, findings_of_limits, findings_of_settings,
-    findings_of_reach, findings_of_migrations };
+    findings_of_hidden_keys, findings_of_old_views, findings_of_slots, findings_of_misplaced_keys,
+    findings_of_data, findings_of_nodes, findings_of_gossip, findings_of_certificates,
+    findings_of_writes, findings_of_replicas, findings_of_clients, findings_of_limits,
+    findings_of_settings, findings_of_reach, findings_of_migrations };
 
 enum { FINDINGS_TABLES = sizeof findings_tables / sizeof *findings_tables };
 
@@ -376,6 +377,7 @@ void findings_update(struct model *model, int64_t now, int64_t wall)
         return; /* not all nodes have been polled yet */
     findings_look_for_all(model, &found);
     recovery_backup_protect_files(model, &found);
+    old_views_qualify_advice(model, &found);
     for (size_t i = 0; i < found.total; i++) {
         findings_keep_since(model, found.items[i], &model->findings, now);
         found.items[i]->under_way |= changes_explain(model, found.items[i], now);

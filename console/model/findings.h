@@ -31,9 +31,10 @@ struct findings {
 
 /* Each table ends with a row that has no name. */
 extern const struct finding_row findings_of_nodes[], findings_of_gossip[],
-    findings_of_certificates[], findings_of_reach[], findings_of_hidden_keys[], findings_of_slots[],
-    findings_of_misplaced_keys[], findings_of_data[], findings_of_replicas[], findings_of_writes[],
-    findings_of_clients[], findings_of_limits[], findings_of_settings[], findings_of_migrations[];
+    findings_of_certificates[], findings_of_reach[], findings_of_hidden_keys[],
+    findings_of_old_views[], findings_of_slots[], findings_of_misplaced_keys[], findings_of_data[],
+    findings_of_replicas[], findings_of_writes[], findings_of_clients[], findings_of_limits[],
+    findings_of_settings[], findings_of_migrations[];
 
 /* Runs every check in the table, and replaces the list. Part of the merge. Findings that were in
  * the list keep their `since`. The log gets an event for each that begins, changes its severity or

@@ -5,6 +5,7 @@
 #include "console/model/clocks.h"
 #include "console/model/format.h"
 #include "console/model/majority.h"
+#include "console/model/old_views.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
 #include "console/model/successor.h"
@@ -242,6 +243,12 @@ bool guard_check_take_over(
             "--accept-loss",
             finding_node_name(model, request->node).text, finding_node_name(model, primary).text,
             finding_node_name(model, request->node).text);
+    int missed = old_views_find_missed(model);
+    if (missed != MODEL_NOBODY && !request->accepts_loss)
+        return error_set(error,
+            "%s. See slotctl check. To proceed anyway, run slotctl failover %s --takeover "
+            "--accept-loss",
+            old_views_describe(model, missed).text, finding_node_name(model, request->node).text);
     if (!guard_check_json(model, request->node, primary, error))
         return false;
     if (guard_can_move_strays(model, primary) &&

@@ -11,6 +11,7 @@
 #include "console/model/format.h"
 #include "console/model/lost_keys.h"
 #include "console/model/lost_keys_evidence.h"
+#include "console/model/old_views.h"
 #include "console/model/recovery.h"
 #include "console/operation/interrupted.h"
 #include "console/operation/state_file.h"
@@ -51,6 +52,7 @@ static struct model_last_seen last_seen_parse(json_t *json, int64_t wall)
         .dataset = json_integer_value(json_object_get(json, "dataset")),
         .highest_database = (unsigned)json_integer_value(json_object_get(json, "highest_database")),
         .missing_keys = MAX(json_integer_value(json_object_get(json, "missing_keys")), 0),
+        .config_epoch = (uint64_t)json_integer_value(json_object_get(json, "config_epoch")),
         .offset = offset,
         .first_slot = (unsigned)first_slot,
         .slots = (unsigned)slots,
@@ -101,7 +103,8 @@ static bool last_seen_is_current(const struct model *model, int index)
     return !now.is_split && !seen->is_split &&
            (owner == node || owner->contact != MODEL_ANSWERED) &&
            strcmp(seen->run_id, node->run_id) == 0 && seen->saving == model_node_saving(node) &&
-           seen->saved_at == figures->saved_at && seen->missing_keys == now.missing_keys &&
+           seen->config_epoch == node->config_epoch && seen->saved_at == figures->saved_at &&
+           seen->missing_keys == now.missing_keys &&
            seen->had_surplus == last_seen_has_surplus(model, node) &&
            strcmp(seen->replid, figures->replid) == 0 && lost_keys_has_same_slots(seen, owner) &&
            seen->highest_database == capacity_highest_database(node) &&
@@ -132,7 +135,7 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
     address_format(address, &node->address);
     return json_object_set_new(entry, "seen",
                json_pack("{s:I,s:s,s:s,s:s,s:I,s:I,s:I,s:I,s:s,s:s,s:I,s:i,s:i,s:i,s:b,s:b,s:b,s:b,"
-                         "s:i,s:I,s:i,s:s,s:I,s:I,s:I,s:I}",
+                         "s:i,s:I,s:i,s:s,s:I,s:I,s:I,s:I,s:I}",
                    "at", (json_int_t)model->merged_wall, "address", address, "run_id", node->run_id,
                    "version", figures->version, "keys", (json_int_t)figures->keys, "expires",
                    (json_int_t)figures->expires, "average_ttl", (json_int_t)now.average_ttl,
@@ -147,7 +150,8 @@ static bool last_seen_keep_node(json_t *entry, const struct model *model, int in
                    (int)capacity_highest_database(node), "origin", figures->origin, "evicted",
                    (json_int_t)figures->evicted, "dataset", (json_int_t)figures->dataset,
                    "empty_at", (json_int_t)now.empty_at, "missing_keys",
-                   (json_int_t)now.missing_keys)) == 0;
+                   (json_int_t)now.missing_keys, "config_epoch", (json_int_t)node->config_epoch)) ==
+           0;
 }
 
 /* Brings the entry of a node that no longer answers up to its last answer, because other consoles
@@ -160,7 +164,8 @@ static bool last_seen_keep_lost_node(
     const struct model_figures *figures = &node->figures;
     /* If other nodes reach it, its slots may be those that a new process has claimed. */
     bool has_other_slots = node->slot_count > 0 && node->health != MODEL_HIDDEN &&
-                           !lost_keys_has_same_slots(seen, node);
+                           !lost_keys_has_same_slots(seen, node) &&
+                           old_views_find_missed(model) == MODEL_NOBODY;
     if (!model_node_is_lost(node) || node->figures_at == 0 || seen->wall == 0 ||
         figures->keys < 0 || strcmp(seen->run_id, node->run_id) != 0 ||
         strcmp(seen->replid, figures->replid) != 0 ||

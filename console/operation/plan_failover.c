@@ -7,6 +7,7 @@
 #include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/model/majority.h"
+#include "console/model/old_views.h"
 #include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
 #include "console/model/replica_json.h"
@@ -315,10 +316,18 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
             plan_note(plan, "%s has already been replaced, and all writes since then are lost",
                 plan->nodes[from].name);
         }
+        int missed = old_views_find_missed(model);
+        if (missed != MODEL_NOBODY) {
+            plan_add_loss(plan, "The takeover may be undone, or delete another shard's keys.");
+            plan_note(plan,
+                "warning: %s. A primary that returns may undo this takeover, or lose slots and "
+                "their keys because of it, so first copy the files of all nodes",
+                old_views_describe(model, missed).text);
+        }
         plan->steps[0].accepts_loss =
             accepts_loss &&
-            (endangers || is_replaced || rival != MODEL_NOBODY || is_unaccepted ||
-                !guard_check_other_members(model, replica, primary, &first) ||
+            (missed != MODEL_NOBODY || endangers || is_replaced || rival != MODEL_NOBODY ||
+                is_unaccepted || !guard_check_other_members(model, replica, primary, &first) ||
                 recovery.lost_has_more || recovery.drops_keys || recovery.strays > 0);
         plan->accepts_loss =
             plan->steps[0].accepts_loss || (accepts_loss && recovery.needs_consent);

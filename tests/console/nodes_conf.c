@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 TestSuite(console_nodes_conf, .init = nodes_begin, .fini = nodes_end, .timeout = 240);
@@ -619,4 +620,54 @@ Test(console_nodes_conf, nodes_of_valkey_8_that_follow_each_other_keep_their_key
 {
     setenv("SERVER", node_find_peer("valkey-8"), 1);
     expect_cycle_to_be_found("but a replica in INFO");
+}
+
+/* Kills all nodes, and starts only this one, late enough for its uptime to show the restart. */
+static void start_first_after_an_outage(
+    struct cluster *cluster, struct node *node, const char *text)
+{
+    int port = node_port(node);
+    slotctl("-p %d check", node_port(cluster->nodes[1]));
+    for (int i = 0; i < cluster->count; i++)
+        if (node_runs(cluster->nodes[i]))
+            node_kill(cluster->nodes[i]);
+    time_t killed = time(NULL);
+    wait_until(5000, time(NULL) > killed + 2);
+    node_restart(node);
+    expect_found(port, "views-outdated", "problem", text);
+    cr_expect(slotctl_printed("this advice may be wrong"), "%s", slotctl_output);
+}
+
+static void missed_failover_is_noticed_after_an_outage(void)
+{
+    struct cluster *cluster = cluster_start(3, 1, "appendonly yes\n");
+    struct node *primary = cluster->nodes[0], *replica = cluster_replica_of(cluster, primary);
+    node_kill(primary);
+    wait_until(FINDING_LIMIT_MS, node_has_role(replica, "master"));
+    wait_until(FINDING_LIMIT_MS, slotctl("-p %d status", node_port(cluster->nodes[1])) != 1);
+    start_first_after_an_outage(cluster, primary, "but they list it with 0 slots");
+    node_restart(cluster->nodes[1]);
+    wait_until(FINDING_LIMIT_MS,
+        (slotctl("-p %d check", node_port(primary)), !slotctl_printed("views-outdated")));
+}
+
+TEST_BOTH(console_nodes_conf, missed_failover_is_noticed_after_an_outage, CASE_TEST)
+
+Test(console_nodes_conf, a_takeover_warns_of_a_missed_slot_move, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start(3, 1, "appendonly yes\n");
+    struct node *replica = cluster_replica_of(cluster, cluster->nodes[0]);
+    int port = node_port(replica), target = node_port(cluster->nodes[2]);
+    cluster_fill(cluster, "k", 300);
+    wait_until(FINDING_LIMIT_MS, node_in_sync(replica, cluster->nodes[0]));
+    node_stop(replica);
+    cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 0-99", target, target), 0, "%s",
+        slotctl_output);
+    start_first_after_an_outage(cluster, replica, "was last seen with 5361 slots");
+    cr_expect(slotctl("-p %d --yes failover %d --takeover", port, port) == 1 &&
+                  slotctl_printed("may have missed a failover or a slot move"),
+        "%s", slotctl_output);
+    cr_expect(slotctl("-p %d --dry-run failover %d --takeover --accept-loss", port, port) == 0 &&
+                  slotctl_printed("may undo this takeover"),
+        "%s", slotctl_output);
 }

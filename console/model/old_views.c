@@ -1,0 +1,94 @@
+#include "console/model/old_views.h"
+
+#include "common/text.h"
+#include "console/model/findings.h"
+#include "console/model/lost_keys.h"
+#include "console/model/takeover.h"
+#include <string.h>
+
+static bool old_views_may_have_run_since(const struct model_node *node, int64_t age_ms)
+{
+    return model_node_responds(node) &&
+           (!finding_has_figures(node) || (node->figures.uptime + 1) * 1000 > age_ms);
+}
+
+/* Epochs only grow. Slots can move without a new epoch, so there it is unknown which is newer. */
+static bool old_views_have_missed(const struct model *model, const struct model_node *node)
+{
+    const struct model_last_seen *seen = &node->last_seen;
+    if (!model_node_is_lost(node) || seen->slots == 0 || seen->is_replica ||
+        seen->config_epoch == 0)
+        return false;
+    bool has_other_slots = node->config_epoch == seen->config_epoch && node->slot_count > 0 &&
+                           !lost_keys_has_same_slots(seen, node);
+    if (node->config_epoch >= seen->config_epoch && !has_other_slots)
+        return false;
+    for (size_t i = 0; i < model->node_count; i++)
+        if (old_views_may_have_run_since(model->nodes[i], model_last_seen_age(model, node)))
+            return false;
+    return !takeover_can_be_elected(model, node);
+}
+
+int old_views_find_missed(const struct model *model)
+{
+    for (int i = 0; i < (int)model->node_count; i++)
+        if (old_views_have_missed(model, model->nodes[i]))
+            return i;
+    return MODEL_NOBODY;
+}
+
+struct finding_text old_views_describe(const struct model *model, int missed)
+{
+    const struct model_node *node = model->nodes[missed];
+    struct finding_text text;
+    text_print(text.text, sizeof text.text,
+        "the running nodes may have missed a failover or a slot move: %s was last seen with %u "
+        "slots and epoch %llu, but they list it with %u slots and epoch %llu",
+        finding_node_name(model, missed).text, node->last_seen.slots,
+        (unsigned long long)node->last_seen.config_epoch, node->slot_count,
+        (unsigned long long)node->config_epoch);
+    return text;
+}
+
+static void old_views_find(
+    const struct finding_row *row, const struct model *model, struct findings *findings)
+{
+    int missed = old_views_find_missed(model);
+    if (missed == MODEL_NOBODY)
+        return;
+    finding_advise(
+        finding_add(findings, row, model, missed, "%s", old_views_describe(model, missed).text),
+        "first copy the files of all nodes, then run SAVE on those that are running, and copy "
+        "their "
+        "RDB files, too: a primary that returns can replace their keys with its own, even if it "
+        "has "
+        "none. Don't promote a replica yet: that could be undone, or delete another shard's keys. "
+        "After that, start a node of another shard that was running until the outage, preferably "
+        "one "
+        "with an append-only file, because it has the current configuration. Then run slotctl "
+        "check again");
+}
+
+void old_views_qualify_advice(const struct model *model, struct findings *findings)
+{
+    if (old_views_find_missed(model) == MODEL_NOBODY)
+        return;
+    for (size_t i = 0; i < findings->total; i++) {
+        struct finding *finding = findings->items[i];
+        char advice[sizeof finding->advice];
+        if (finding->row == findings_of_old_views || finding->advice[0] == '\0' ||
+            finding->severity == FINDING_NOTE)
+            continue;
+        memcpy(advice, finding->advice, sizeof advice);
+        finding_advise(finding,
+            "first follow the advice for views-outdated, because this advice may be wrong until "
+            "then: %s",
+            advice);
+    }
+}
+
+const struct finding_row findings_of_old_views[] = {
+    { "views-outdated", FINDING_PROBLEM, 0, old_views_find,
+        "writes to the running nodes may be lost later", FINDING_IN_GOSSIP },
+    { NULL },
+};
