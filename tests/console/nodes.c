@@ -379,9 +379,9 @@ static void rolling_warns_no_other_console(void)
         "await replica-not-connected; "
         "$other config set masteruser \"\" masterauth \"\"; kill -CONT %d",
         output, other, (int)node_pid(replica), (int)node_pid(replica));
-    cr_expect_eq(
-        slotctl("-p %d --yes rolling --at %d sh -c '%s'", port, node_port(replica), restart), 0,
-        "%s", slotctl_output);
+    cr_expect_eq(slotctl("-p %d --yes rolling --no-restart --at %d sh -c '%s'", port,
+                     node_port(replica), restart),
+        0, "%s", slotctl_output);
     cr_expect_eq(shell_run(SLOTCTL_LIMIT_MS, NULL,
                      "grep '\"kind\":\"finding\"' %s | grep -vw -e %d -e %d", output, port, other),
         1, "%s", file_read(output, NULL));

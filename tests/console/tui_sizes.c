@@ -229,7 +229,8 @@ static void roll(struct terminal *terminal)
     struct node *before = cluster_owner_of_slot(cluster, KEPT);
     int port = node_port(before);
     wait_until(OPERATION_MS, may_take_over(cluster_replica_of(cluster, before)));
-    run_command(terminal, scratch_printf("rolling --at %d redis-cli -p {port} ping", port),
+    run_command(terminal,
+        scratch_printf("rolling --no-restart --at %d redis-cli -p {port} ping", port),
         scratch_printf("%d: redis-cli -p %d ping", port, port), "PONG");
     cr_expect_neq(cluster_owner_of_slot(cluster, KEPT), before);
 }
