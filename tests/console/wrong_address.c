@@ -135,6 +135,8 @@ static void a_primary_with_a_new_address_is_not_replaced(void)
     wait_until(
         20000, strcmp(node_text(replica, "CLUSTER REPLICATE %s", node_id(primary)), "OK") == 0);
     wait_until(20000, node_in_sync(replica, primary));
+    wait_until(20000, strstr(node_text(replica, "CLUSTER NODES"), " 0-16383") != NULL);
+    node_expect(replica, "OK", "CLUSTER SAVECONFIG");
     node_kill(replica);
     node_expect(primary, "OK", "SET k v");
     node_kill(primary);
