@@ -249,7 +249,8 @@ bool guard_check_take_over(
             "%s. See slotctl check. To proceed anyway, run slotctl failover %s --takeover "
             "--accept-loss",
             old_views_describe(model, missed).text, finding_node_name(model, request->node).text);
-    if (!guard_check_json(model, request->node, primary, error))
+    if (!old_views_check_replica(model, request->node, error) ||
+        !guard_check_json(model, request->node, primary, error))
         return false;
     if (guard_can_move_strays(model, primary) &&
         !guard_check_strays(model, request->node, primary, error))

@@ -2,6 +2,7 @@
 
 #include "common/text.h"
 #include "console/model/findings.h"
+#include "console/model/format.h"
 #include "console/model/lost_keys.h"
 #include "console/model/takeover.h"
 #include <string.h>
@@ -16,12 +17,14 @@ static bool old_views_may_have_run_since(const struct model_node *node, int64_t 
 static bool old_views_have_missed(const struct model *model, const struct model_node *node)
 {
     const struct model_last_seen *seen = &node->last_seen;
-    if (!model_node_is_lost(node) || seen->slots == 0 || seen->is_replica ||
-        seen->config_epoch == 0)
+    if (!model_node_is_lost(node) || seen->config_epoch == 0)
         return false;
+    bool was_primary = seen->slots > 0 && !seen->is_replica;
     bool has_other_slots = node->config_epoch == seen->config_epoch && node->slot_count > 0 &&
-                           !lost_keys_has_same_slots(seen, node);
-    if (node->config_epoch >= seen->config_epoch && !has_other_slots)
+                           !(was_primary && lost_keys_has_same_slots(seen, node));
+    bool has_old_epoch =
+        node->config_epoch < seen->config_epoch && (was_primary || node->slot_count > 0);
+    if (!has_old_epoch && !has_other_slots)
         return false;
     for (size_t i = 0; i < model->node_count; i++)
         if (old_views_may_have_run_since(model->nodes[i], model_last_seen_age(model, node)))
@@ -44,10 +47,50 @@ struct finding_text old_views_describe(const struct model *model, int missed)
     text_print(text.text, sizeof text.text,
         "the running nodes may have missed a failover or a slot move: %s was last seen with %u "
         "slots and epoch %llu, but they list it with %u slots and epoch %llu",
-        finding_node_name(model, missed).text, node->last_seen.slots,
+        finding_node_name(model, missed).text,
+        node->last_seen.is_replica ? 0 : node->last_seen.slots,
         (unsigned long long)node->last_seen.config_epoch, node->slot_count,
         (unsigned long long)node->config_epoch);
     return text;
+}
+
+bool old_views_check_replica(const struct model *model, int replica, struct error *error)
+{
+    const struct model_node *node = model->nodes[replica];
+    struct slot_set foreign = {};
+    int primary = model_find_id(model, &node->primary), owner = MODEL_NOBODY;
+    if (!node->has_view || primary == MODEL_NOBODY)
+        return true;
+    struct slot_set listed = model_view_slots(&node->view, &node->primary);
+    for (unsigned s = 0; model->nodes[primary]->slot_count > 0 && s < SLOT_COUNT; s++) {
+        int now = model->slots[s].owner;
+        if (slot_set_has(&listed, s) && now != MODEL_NOBODY && now != primary &&
+            model->nodes[now]->shard != node->shard) {
+            slot_set_add(&foreign, s);
+            owner = now;
+        }
+    }
+    return owner == MODEL_NOBODY ||
+           error_set(error,
+               "%s has missed a slot move: it would take %s from %s, whose shard would lose their "
+               "keys. First recover that shard if it is down, and run CLUSTER DELSLOTSRANGE for "
+               "these slots on %s if it still lists them for its primary",
+               finding_node_name(model, replica).text, format_slots(&foreign).text,
+               finding_node_name(model, owner).text, finding_node_name(model, replica).text);
+}
+
+bool old_views_check_claim(const struct model *model, int shard, struct error *error)
+{
+    int missed = old_views_find_missed(model);
+    for (size_t i = 0; missed != MODEL_NOBODY && i < model->node_count; i++) {
+        const struct model_node *node = model->nodes[i];
+        if (node->shard != shard && node->slot_count > 0 && model_node_is_lost(node))
+            return error_set(error,
+                "%s. This could take slots from another shard, and delete their keys, so first "
+                "follow the advice of slotctl check for views-outdated",
+                old_views_describe(model, missed).text);
+    }
+    return true;
 }
 
 static void old_views_find(

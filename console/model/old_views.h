@@ -6,11 +6,16 @@
 
 #include "console/model/model.h"
 
-/* A primary that is down, and was last seen in a configuration that the running nodes seem to have
+/* A node that is down, and was last seen in a configuration that the running nodes seem to have
  * missed; MODEL_NOBODY: there is none. */
 int old_views_find_missed(const struct model *model);
-/* A sentence about that primary. */
+/* A sentence about that node. */
 struct finding_text old_views_describe(const struct model *model, int missed);
+/* Fails if a takeover by this replica would claim slots that have moved to another shard. Redis and
+ * Valkey may not learn of such a move while the new owner is down. */
+bool old_views_check_replica(const struct model *model, int replica, struct error *error);
+/* Fails if the slots that are listed for this shard may belong to another one that is down. */
+bool old_views_check_claim(const struct model *model, int shard, struct error *error);
 /* Makes the advice of the other findings refer to views-outdated, if that is among them. */
 void old_views_qualify_advice(const struct model *model, struct findings *findings);
 

@@ -10,6 +10,7 @@
 #include "console/model/format.h"
 #include "console/model/guard.h"
 #include "console/model/majority.h"
+#include "console/model/old_views.h"
 #include "console/model/recovery_text.h"
 #include "console/model/takeover.h"
 #include "console/operation/plan_build.h"
@@ -584,6 +585,9 @@ bool plan_rejoin(const struct model *model, int old, const struct address *addre
     if (!plan_rejoin_check_slots(&rejoin, primary))
         return false;
     if (!accepts_loss && majority_endangers_others(model, primary, NULL, error))
+        return false;
+    if (model_node_is_lost(model->nodes[primary]) &&
+        !old_views_check_claim(model, model->nodes[primary]->shard, error))
         return false;
     if (primary == old)
         return plan_rejoin_with_slots(&rejoin);

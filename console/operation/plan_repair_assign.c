@@ -5,6 +5,7 @@
 #include "console/model/findings.h"
 #include "console/model/format.h"
 #include "console/model/model.h"
+#include "console/model/old_views.h"
 #include "console/model/open_slots.h"
 #include "console/model/recovery_backup.h"
 #include "console/model/recovery_text.h"
@@ -462,6 +463,13 @@ bool plan_repair_assign(const struct repair *repair)
     const struct model *model = repair->model;
     int lost = model_find_id(model, &repair->finding->node);
     struct successor successor = { SUCCESSOR_NONE };
+    struct error outdated;
+    if (!old_views_check_claim(
+            model, lost != MODEL_NOBODY ? model->nodes[lost]->shard : -1, &outdated)) {
+        if (!plan_repair_may_lose(repair, outdated.text))
+            return false;
+        plan_note(repair->plan, "warning: %s", outdated.text);
+    }
     if (lost != MODEL_NOBODY)
         successor = successor_find(model, lost);
     if (successor.kind == SUCCESSOR_CERTAIN) {

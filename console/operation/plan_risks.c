@@ -533,7 +533,7 @@ static void plan_risks_note_half_open(
         if (slot_set_has(move->step->slots, slot) && model->slots[slot].owner == move->from &&
             model->slots[slot].migrating_to == MODEL_NOBODY)
             plan_note(plan,
-                "warning: %s doesn't report slot %u as migrating, which happens after a Redis "
+                "warning: %s doesn't report slot %u as migrating, which can happen after a "
                 "failover. In such a slot, %s, even if a client has deleted it since",
                 finding_node_name(model, move->from).text, slot, risk);
 }

@@ -671,3 +671,29 @@ Test(console_nodes_conf, a_takeover_warns_of_a_missed_slot_move, CASE_TEST)
                   slotctl_printed("may undo this takeover"),
         "%s", slotctl_output);
 }
+
+/* The target has the highest epoch already, so Redis ignores what the other nodes say about it. */
+Test(console_nodes_conf, a_redis_replica_takes_no_slots_that_have_left_its_shard, CASE_TEST)
+{
+    struct cluster *cluster = cluster_start_mixed(0x3f, 3, 1, "appendonly yes\n");
+    struct node *replica = cluster_replica_of(cluster, cluster->nodes[0]);
+    struct node *target = cluster->nodes[2];
+    const char *move =
+        scratch_printf("-p %d --yes reshard --to %d", node_port(target), node_port(target));
+    const char *takeover = scratch_printf("-p %d --yes failover %d --takeover --accept-loss",
+        node_port(cluster->nodes[1]), node_port(replica));
+    cluster_fill(cluster, "k", 300);
+    cr_assert_eq(slotctl("%s --range 5461", move), 0, "%s", slotctl_output);
+    slotctl_wait_clean(cluster);
+    node_stop(replica);
+    cr_assert_eq(slotctl("%s --range 0-99", move), 0, "%s", slotctl_output);
+    node_kill(cluster->nodes[0]);
+    node_kill(target);
+    node_restart(replica);
+    cr_expect(slotctl("%s", takeover) == 1 && slotctl_printed("would take slots 0-99"), "%s",
+        slotctl_output);
+    node_expect(replica, "OK", "CLUSTER DELSLOTSRANGE 0 99");
+    slotctl("%s", takeover);
+    cr_expect(node_has_role(replica, "master"), "%s", slotctl_output);
+    cr_expect_null(strstr(node_text(replica, "CLUSTER NODES"), " 0-5460"));
+}
