@@ -102,14 +102,11 @@ static void old_views_find(
     finding_advise(
         finding_add(findings, row, model, missed, "%s", old_views_describe(model, missed).text),
         "first copy the files of all nodes, then run SAVE on those that are running, and copy "
-        "their "
-        "RDB files, too: a primary that returns can replace their keys with its own, even if it "
-        "has "
-        "none. Don't promote a replica yet: that could be undone, or delete another shard's keys. "
-        "After that, start a node of another shard that was running until the outage, preferably "
-        "one "
-        "with an append-only file, because it has the current configuration. Then run slotctl "
-        "check again");
+        "their RDB files, too: a primary that returns can replace their keys with its own, even "
+        "if it has none. Don't promote a replica yet: that could be undone, or delete another "
+        "shard's keys. After that, start a node of another shard that was running until the "
+        "outage, preferably one with an append-only file: it knows the current configuration. "
+        "Then run slotctl check again");
 }
 
 void old_views_qualify_advice(const struct model *model, struct findings *findings)
