@@ -60,8 +60,8 @@ static size_t import_copy_part(struct import *import, struct import_key *keys, s
     for (size_t i = 0; i < count; i++) {
         keys[i].gone = keys[i].value == NULL;
         import->strays += keys[i].gone && keys[i].elsewhere && !import->changed;
-        if (keys[i].gone && keys[i].elsewhere && import->follower != NULL)
-            import_follow_note_stray(import->follower, keys[i].name);
+        if (keys[i].elsewhere && import->follower != NULL)
+            import_follow_note_redirect(import->follower, keys[i].name, keys[i].gone);
         if (!keys[i].gone) {
             if (import->failure[0] == '\0')
                 import_write_value(import, &keys[i]);

@@ -163,8 +163,9 @@ void import_copy_sources(void *import, struct cli_keys *keys);
 /* Begins to collect the names of the keys that change at the source. The caller frees the result,
  * also after a failure. */
 struct import_follow *import_follow_start(struct import *import);
-/* Remembers a key that import->source has named, but that the owner of its slot doesn't have. */
-void import_follow_note_stray(struct import_follow *follow, struct bytes name);
+/* Remembers a key that import->source has named, but has redirected to another node, because it may
+ * be a stray there. is_gone: that node doesn't have the key. */
+void import_follow_note_redirect(struct import_follow *follow, struct bytes name, bool is_gone);
 /* Copies changed keys until the user has asked to finish and the source has no more writes, or
  * until a failure. Keys that the cluster refuses are added to `total`. Sets import->strays to the
  * number of those that are still inaccessible at the end. */

@@ -48,6 +48,9 @@ struct follow_source {
     size_t changed_bytes;
     json_t *strays;  /* owned; like `changed`; some may have been deleted instead */
     json_t *deleted; /* owned; like `changed`; some may exist again */
+    /* The slots of keys that it has named, and that were found through a redirect: in the current
+     * and in the previous period of follow_age_redirects. */
+    struct slot_set redirected[2];
 };
 
 /* A node of the cluster, as it was when it was first seen as a primary. */
@@ -77,7 +80,8 @@ struct import_follow {
     int64_t refused_before;      /* keys, by the first copy */
     struct event *signal;        /* owned */
     bool reads_input, finishing, awaits_script;
-    int64_t shown; /* client_now() of the last line */
+    int64_t shown;   /* client_now() of the last line */
+    int64_t aged_at; /* client_now() when the current period of `redirected` began */
 };
 
 /* Adds a key to {"DATABASE": {"KEY": null}}. Returns the bytes that this has taken. */
@@ -174,6 +178,40 @@ static void follow_note_deletion(struct follow_source *source, uint64_t database
         slot_set_add(&follow->forgotten, slot_of_key(name));
 }
 
+static void follow_note_stray(struct follow_source *source, struct bytes name)
+{
+    struct import_follow *follow = source->follow;
+    follow->stray_bytes += follow_add_name(source->strays, follow->import->from.number, name);
+    if (follow->stray_bytes > NAMES_MAX)
+        import_keep_failure(
+            follow->import, "the source has too many keys on nodes that don't own their slots");
+}
+
+/* The target's stream may name a migrated key before the stream of its owner does. If the move is
+ * abandoned in between, the key looks deleted, although it has become a stray. */
+static void follow_suspect_stray(const struct follow_source *owner, struct bytes name)
+{
+    unsigned slot = slot_of_key(name);
+    for (size_t i = 0; i < owner->follow->source_count; i++) {
+        struct follow_source *other = &owner->follow->sources[i];
+        if (other != owner && (slot_set_has(&other->redirected[0], slot) ||
+                                  slot_set_has(&other->redirected[1], slot)))
+            follow_note_stray(other, name);
+    }
+}
+
+static void follow_age_redirects(struct import_follow *follow)
+{
+    enum { PERIOD_MS = 30000 };
+    if (client_now() - follow->aged_at < PERIOD_MS)
+        return;
+    follow->aged_at = client_now();
+    for (size_t i = 0; i < follow->source_count; i++) {
+        follow->sources[i].redirected[1] = follow->sources[i].redirected[0];
+        follow->sources[i].redirected[0] = (struct slot_set){};
+    }
+}
+
 /* Deletes the keys of the group that the source no longer has. A flush may have removed them after
  * the stream had named them, so the streams of the nodes that were asked are read to their end
  * first. */
@@ -192,6 +230,7 @@ static void follow_delete_gone(struct follow_source *source, uint64_t database, 
     for (size_t i = 0; i < count && !follow_has_failed(follow); i++) {
         if (import->keys[i].gone) {
             follow_note_deletion(source, database, import->keys[i].name);
+            follow_suspect_stray(source, import->keys[i].name);
             cli_keys_delete(import->written, import->from.target, import->keys[i].name);
         }
     }
@@ -270,6 +309,7 @@ static void follow_copy_changes(struct import_follow *follow)
     struct import *import = follow->import;
     for (size_t i = 0; i < follow->source_count && !follow_has_failed(follow); i++)
         follow_copy_source(&follow->sources[i]);
+    follow_age_redirects(follow);
     if (follow->libraries != NULL && !follow_has_failed(follow))
         follow_copy_functions(follow);
     if (!follow_has_failed(follow))
@@ -295,16 +335,17 @@ static void follow_copy_again(struct import_follow *follow, const struct slot_se
 
 /* --- strays --- */
 
-void import_follow_note_stray(struct import_follow *follow, struct bytes name)
+void import_follow_note_redirect(struct import_follow *follow, struct bytes name, bool is_gone)
 {
-    struct import *import = follow->import;
-    for (size_t i = 0; i < follow->source_count; i++)
-        if (address_equal(&follow->sources[i].address, client_node_address(import->source)))
-            follow->stray_bytes +=
-                follow_add_name(follow->sources[i].strays, import->from.number, name);
-    if (follow->stray_bytes > NAMES_MAX)
-        import_keep_failure(
-            import, "the source has too many keys on nodes that don't own their slots");
+    for (size_t i = 0; i < follow->source_count; i++) {
+        struct follow_source *source = &follow->sources[i];
+        if (!address_equal(&source->address, client_node_address(follow->import->source)))
+            continue;
+        if (is_gone)
+            follow_note_stray(source, name);
+        else
+            slot_set_add(&source->redirected[0], slot_of_key(name));
+    }
 }
 
 /* Whether import->source still has the key. Unless it is importing the slot, it only tells whether

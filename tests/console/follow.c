@@ -537,6 +537,31 @@ Test(console_follow, keys_that_have_become_inaccessible_are_reported, VARIANT_TE
 }
 
 /* Only the scan has named the key, and this cluster may have its last accessible copy. */
+/* The two halves of a MIGRATE are read in different rounds, and the move is abandoned in between. */
+Test(console_follow, a_key_that_only_seems_deleted_on_its_owner_is_copied_again, CASE_TEST)
+{
+    struct cluster *source = cluster_start(2, 0, "%s", quick_sync);
+    struct node *from = source->nodes[0], *to = source->nodes[1];
+    start_single_target();
+    node_expect(from, "OK", "SET b value"); /* slot 3300 */
+    start_import(from, "");
+    wait_until_following();
+    node_expect(to, "OK", "CLUSTER SETSLOT 3300 IMPORTING %s", node_id(from));
+    node_expect(to, "OK", "ASKING");
+    node_expect(to, "OK", "SET b value");
+    for (int round = 0; round < 2; round++) {
+        node_expect(to, "OK", "SET a %d", round);
+        wait_until(
+            20000, strcmp(node_text(target->nodes[0], "GET a"), scratch_printf("%d", round)) == 0);
+    }
+    node_expect(from, "1", "DEL b");
+    wait_until(20000, node_integer(target->nodes[0], "EXISTS b") == 0);
+    node_expect(to, "OK", "CLUSTER SETSLOT 3300 NODE %s", node_id(to));
+    node_expect(from, "OK", "CLUSTER SETSLOT 3300 NODE %s", node_id(to));
+    finish_import();
+    node_expect(target->nodes[0], "value", "GET b");
+}
+
 Test(console_follow, earlier_copies_of_inaccessible_keys_are_kept, VARIANT_TEST)
 {
     struct cluster *source = start_source_for_strays();
