@@ -6,6 +6,7 @@
 #include "console/client/read_only.h"
 #include "console/model/guard.h"
 #include "console/model/lost_keys.h"
+#include "console/model/old_views.h"
 #include "console/model/poll.h"
 #include "console/model/verdict.h"
 #include "console/operation/last_seen.h"
@@ -54,6 +55,9 @@ static bool check_dismiss(struct cli *cli)
     for (unsigned i = 0; i < model->log.loss_count; i++)
         if (model->log.losses[i].wall <= now)
             cli_print(cli, "%s: %s\n", verb, model->log.losses[i].text);
+    int missed = old_views_find_missed(model);
+    if (missed != MODEL_NOBODY)
+        cli_print(cli, "%s: %s\n", verb, old_views_describe(model, missed).text);
     if (model->damaged_file[0] != '\0')
         cli_print(cli, "%s: the damaged state file %s\n", verb, model->damaged_file);
     if (!cli->options.dry_run)
@@ -136,7 +140,8 @@ const struct cli_command check_command = {
         [CHECK_QUIET] = { "--quiet", NULL,
             "print nothing when all is well, for cron; hot keys and any use of MONITOR are still "
             "reported" },
-        [CHECK_DISMISS] = { "--dismiss", NULL, "stop reporting the key losses found so far" } },
+        [CHECK_DISMISS] = { "--dismiss", NULL,
+            "stop reporting the key losses found so far, and views-outdated" } },
     .examples = { { "slotctl -p 7001 check",
         "Discovers the cluster through the node on port 7001, and checks every node." } },
     .fields = check_fields,

@@ -17,7 +17,7 @@ static bool old_views_may_have_run_since(const struct model_node *node, int64_t 
 static bool old_views_have_missed(const struct model *model, const struct model_node *node)
 {
     const struct model_last_seen *seen = &node->last_seen;
-    if (!model_node_is_lost(node) || seen->config_epoch == 0)
+    if (!model_node_is_lost(node) || seen->config_epoch == 0 || seen->wall <= model->log.dismissed)
         return false;
     bool was_primary = seen->slots > 0 && !seen->is_replica;
     bool has_other_slots = node->config_epoch == seen->config_epoch && node->slot_count > 0 &&
@@ -62,12 +62,15 @@ bool old_views_check_replica(const struct model *model, int replica, struct erro
     if (!node->has_view || primary == MODEL_NOBODY)
         return true;
     struct slot_set listed = model_view_slots(&node->view, &node->primary);
-    for (unsigned s = 0; model->nodes[primary]->slot_count > 0 && s < SLOT_COUNT; s++) {
-        int now = model->slots[s].owner;
-        if (slot_set_has(&listed, s) && now != MODEL_NOBODY && now != primary &&
-            model->nodes[now]->shard != node->shard) {
-            slot_set_add(&foreign, s);
-            owner = now;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_node *other = model->nodes[i];
+        bool may_be_successor =
+            (other->shard == node->shard || model->nodes[primary]->slot_count == 0) &&
+            slot_set_is_subset(&other->slots, &listed);
+        if (i != primary && !may_be_successor && slot_set_overlaps(&other->slots, &listed)) {
+            foreign = other->slots;
+            slot_set_intersect(&foreign, &listed);
+            owner = i;
         }
     }
     return owner == MODEL_NOBODY ||
@@ -106,7 +109,8 @@ static void old_views_find(
         "if it has none. Don't promote a replica yet: that could be undone, or delete another "
         "shard's keys. After that, start a node of another shard that was running until the "
         "outage, preferably one with an append-only file: it knows the current configuration. "
-        "Then run slotctl check again");
+        "Then run slotctl check again. If no such node is left, or if you know that the running "
+        "nodes are right, remove this message with slotctl check --dismiss");
 }
 
 void old_views_qualify_advice(const struct model *model, struct findings *findings)

@@ -40,12 +40,46 @@ static void slots_apply_claim(struct model *model, const struct model_view_node 
     }
 }
 
-static void slots_apply_claims(struct model *model, const struct model_view *view,
-    const struct model_view *before, struct claim *claims)
+/* Whether the node has had a pong from the other one since its start. Redis and Valkey also set that
+ * time when they load nodes.conf. */
+static bool slots_has_heard(const struct model_node *node, const struct model_view_line *line)
 {
+    enum { SLACK_S = 2 };
+    const struct model_figures *own = &node->figures;
+    return finding_has_figures(node) && own->clock_us > 0 &&
+           line->pong_received / 1000 > own->clock_us / 1000000 - own->uptime + SLACK_S;
+}
+
+/* A replica that returns after its primary has failed can learn that primary's latest epoch from a
+ * third node, but doesn't drop the slots that have left it. Returns its line about the primary if a
+ * node that has been in contact with the primary says otherwise; or NULL. */
+static const struct model_view_node *slots_find_stale_line(const struct model *model, int index)
+{
+    const struct model_node *node = model->nodes[index];
+    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    const struct model_view_line *own =
+        primary != MODEL_NOBODY ? model_find_line(model, index, primary) : NULL;
+    if (own == NULL || !model_node_is_lost(model->nodes[primary]) || !finding_has_figures(node) ||
+        node->figures.link_up || node->figures.link_down_for >= 0 || slots_has_heard(node, own))
+        return NULL;
+    for (int i = 0; i < (int)model->node_count; i++) {
+        const struct model_view_line *its = i != index ? model_find_line(model, i, primary) : NULL;
+        if (its != NULL && its->node != own->node && its->node->range_count > 0 &&
+            its->node->config_epoch == own->node->config_epoch &&
+            slots_has_heard(model->nodes[i], its))
+            return own->node;
+    }
+    return NULL;
+}
+
+static void slots_apply_claims(
+    struct model *model, int viewer, const struct model_view *before, struct claim *claims)
+{
+    const struct model_view *view = &model->nodes[viewer]->view;
+    const struct model_view_node *stale = slots_find_stale_line(model, viewer);
     for (size_t i = 0; i < view->line_count; i++) {
         const struct model_view_node *node = view->lines[i].node;
-        if (node->range_count == 0 || (node->flags & NODE_HANDSHAKE) ||
+        if (node->range_count == 0 || (node->flags & NODE_HANDSHAKE) || node == stale ||
             (i != view->self && slots_is_said_again(view, before, i)))
             continue;
         int owner = model_find_line_node(model, view, i);
@@ -177,7 +211,7 @@ void model_slots_find_owners(struct model *model, int64_t now, int64_t fresh_ms)
         const struct model_view *view = &model->nodes[i]->view;
         usable[i] = model_node_is_usable(model->nodes[i], now, fresh_ms);
         if (usable[i]) {
-            slots_apply_claims(model, view, before, claims);
+            slots_apply_claims(model, i, before, claims);
             slots_apply_moves(model, (int)i, view);
             before = view;
         }

@@ -670,12 +670,25 @@ Test(console_nodes_conf, a_takeover_warns_of_a_missed_slot_move, CASE_TEST)
     cr_expect(slotctl("-p %d --dry-run failover %d --takeover --accept-loss", port, port) == 0 &&
                   slotctl_printed("may undo this takeover"),
         "%s", slotctl_output);
+    slotctl("-p %d check --dismiss", port);
+    slotctl("-p %d check", port);
+    cr_expect_not(slotctl_printed("views-outdated"), "%s", slotctl_output);
 }
 
-/* The target has the highest epoch already, so Redis ignores what the other nodes say about it. */
-Test(console_nodes_conf, a_redis_replica_takes_no_slots_that_have_left_its_shard, CASE_TEST)
+static long long seconds_from_start_to_pong(struct node *node, struct node *other)
 {
-    struct cluster *cluster = cluster_start_mixed(0x3f, 3, 1, "appendonly yes\n");
+    long long pong = 0, start = time(NULL) - node_info_number(node, "uptime_in_seconds");
+    const char *address = scratch_printf(":%d@", node_port(other));
+    sscanf(strstr(node_text(node, "CLUSTER NODES"), address), "%*s %*s %*s %*s %lld", &pong);
+    return pong / 1000 - start;
+}
+
+/* The target has the highest epoch already, so Redis ignores what the other nodes say about it.
+ * The slots from `first` on leave the shard. gains: the shard then gets a slot, and a new epoch. */
+static void expect_foreign_slots_to_be_refused(int first, bool gains)
+{
+    struct cluster *cluster =
+        cluster_start_mixed(0x3f, 3, 1, "appendonly yes\ncluster-allow-replica-migration no\n");
     struct node *replica = cluster_replica_of(cluster, cluster->nodes[0]);
     struct node *target = cluster->nodes[2];
     const char *move =
@@ -686,14 +699,40 @@ Test(console_nodes_conf, a_redis_replica_takes_no_slots_that_have_left_its_shard
     cr_assert_eq(slotctl("%s --range 5461", move), 0, "%s", slotctl_output);
     slotctl_wait_clean(cluster);
     node_stop(replica);
-    cr_assert_eq(slotctl("%s --range 0-99", move), 0, "%s", slotctl_output);
+    cr_assert_eq(slotctl("%s --range %d-5460", move, first), 0, "%s", slotctl_output);
+    if (gains) {
+        int port = cluster_first_port(cluster);
+        cr_assert_eq(slotctl("-p %d --yes reshard --to %d --range 5462", port, port), 0, "%s",
+            slotctl_output);
+        wait_until(30000, seconds_from_start_to_pong(cluster->nodes[1], cluster->nodes[0]) > 4);
+    }
     node_kill(cluster->nodes[0]);
     node_kill(target);
     node_restart(replica);
-    cr_expect(slotctl("%s", takeover) == 1 && slotctl_printed("would take slots 0-99"), "%s",
-        slotctl_output);
-    node_expect(replica, "OK", "CLUSTER DELSLOTSRANGE 0 99");
+    if (gains) /* until it has its primary's new slot */
+        wait_until(20000, strstr(node_text(replica, "CLUSTER NODES"), " 5462-") == NULL);
+    wait_until(20000, slotctl("%s", takeover) != 1 || !slotctl_printed("haven't noticed yet"));
+    cr_expect(
+        slotctl_printed(scratch_printf("would take slots %d-5460", first)), "%s", slotctl_output);
+    if (first == 0)
+        return;
+    node_expect(replica, "OK", "CLUSTER DELSLOTSRANGE %d 5460", first);
     slotctl("%s", takeover);
     cr_expect(node_has_role(replica, "master"), "%s", slotctl_output);
     cr_expect_null(strstr(node_text(replica, "CLUSTER NODES"), " 0-5460"));
+}
+
+Test(console_nodes_conf, a_redis_replica_takes_no_slots_that_have_left_its_shard, CASE_TEST)
+{
+    expect_foreign_slots_to_be_refused(5400, false);
+}
+
+Test(console_nodes_conf, a_redis_replica_takes_no_slots_of_a_drained_shard, CASE_TEST)
+{
+    expect_foreign_slots_to_be_refused(0, false);
+}
+
+Test(console_nodes_conf, a_redis_replica_takes_no_old_slots_with_a_new_epoch, CASE_TEST)
+{
+    expect_foreign_slots_to_be_refused(5400, true);
 }
