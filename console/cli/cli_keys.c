@@ -646,7 +646,8 @@ static bool cli_keys_find_failovers(
                               model->nodes[now]->config_epoch != owners->epochs[slot];
         /* It may have passed through a node that has failed, or its move was given up. That alone
          * doesn't justify undoing what clients have deleted. */
-        bool is_suspect = may_have_moved ? had_failover : was_rerouted;
+        bool has_returned = was_rerouted && now == before && target == MODEL_NOBODY;
+        bool is_suspect = has_returned || (may_have_moved && had_failover);
         if (before == MODEL_NOBODY || cli_keys_was_promoted(owners, model->nodes[now]) ||
             cli_keys_was_promoted(owners, model->nodes[before]) ||
             cli_keys_may_be_lost(owners->primaries, model->nodes[before], model->nodes[now]) ||
@@ -655,7 +656,7 @@ static bool cli_keys_find_failovers(
             slot_set_add(slots, slot);
         } else {
             has_moves |= may_have_moved || was_rerouted;
-            has_returns |= was_rerouted && now == before && target == MODEL_NOBODY;
+            has_returns |= has_returned;
         }
     }
     keys->may_have_old_values |= has_moves && had_failover && keys->replace;
@@ -666,9 +667,11 @@ static bool cli_keys_find_failovers(
     if (is_uncertain && !keys->is_sole_writer) /* see follow_note_primaries */
         cli_announce(keys->cli,
             "warning: slots were moving while keys were being written, and slotctl can't tell "
-            "whether a node has lost any. If one has failed or was restarted, %s",
-            keys->replace ? "keys may be missing or have their old values: run this command again"
-                          : "copy the missing keys again");
+            "whether a node has lost any. If one has failed or was restarted, or if a move was "
+            "abandoned, run slotctl check, and %s",
+            keys->replace
+                ? "run this command again, because keys may be missing or have their old values"
+                : "copy the missing keys again");
     return !slot_set_is_empty(slots);
 }
 

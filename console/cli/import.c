@@ -172,6 +172,7 @@ void import_copy_sources(void *context, struct cli_keys *keys)
         return;
     import_find_databases(import);
     for (size_t i = 0; i < import->source_count; i++) {
+        import_note_hidden_keys(import, i);
         for (size_t j = 0; j < import->databases.count; j++) {
             import->from = import->databases.items[j];
             if (!import->from.copied || import->failure[0] != '\0' || import->outdated)
@@ -189,6 +190,10 @@ void import_copy_sources(void *context, struct cli_keys *keys)
 static bool import_has_moved(struct import *import)
 {
     import->moving |= import_look_at_moves(import);
+    if (import->has_hidden && !import->follow) { /* a reopened slot makes them visible again */
+        import->has_hidden = false;
+        import->moving |= import_count_hidden_keys(import) == 0;
+    }
     import_look_at_owners(import);
     bool moved = import->moving || import->outdated;
     import->moving = import->outdated = false;

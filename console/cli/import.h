@@ -141,6 +141,8 @@ bool import_look_at_moves(struct import *import);
 /* Counts the keys of the source that SCAN doesn't list, see model/hidden_keys.h. Nodes that can't
  * be asked count as having none. Sets import->has_hidden if there are any. */
 int64_t import_count_hidden_keys(struct import *import);
+/* Only sets import->has_hidden, if this element of import->sources has such keys now. */
+void import_note_hidden_keys(struct import *import, size_t source);
 
 /* --- import_read.c --- */
 

@@ -101,6 +101,13 @@ static int64_t import_count_hidden_at(struct client_node *connection)
     return failed ? -1 : node.hidden_keys;
 }
 
+void import_note_hidden_keys(struct import *import, size_t source)
+{
+    if (import->owners.len > 0)
+        import->has_hidden |=
+            import_count_hidden_at(cli_connection(&import->reader, &import->sources[source])) > 0;
+}
+
 int64_t import_count_hidden_keys(struct import *import)
 {
     int64_t keys = 0;
