@@ -6,6 +6,7 @@
 #include "console/model/lost_keys.h"
 #include "console/model/takeover.h"
 #include <string.h>
+#include <sys/param.h>
 
 static bool old_views_may_have_run_since(const struct model_node *node, int64_t age_ms)
 {
@@ -17,7 +18,7 @@ static bool old_views_may_have_run_since(const struct model_node *node, int64_t 
 static bool old_views_have_missed(const struct model *model, const struct model_node *node)
 {
     const struct model_last_seen *seen = &node->last_seen;
-    if (!model_node_is_lost(node) || seen->config_epoch == 0 || seen->wall <= model->log.dismissed)
+    if (!model_node_is_lost(node) || seen->config_epoch == 0)
         return false;
     bool was_primary = seen->slots > 0 && !seen->is_replica;
     bool has_other_slots = node->config_epoch == seen->config_epoch && node->slot_count > 0 &&
@@ -26,8 +27,10 @@ static bool old_views_have_missed(const struct model *model, const struct model_
         node->config_epoch < seen->config_epoch && (was_primary || node->slot_count > 0);
     if (!has_old_epoch && !has_other_slots)
         return false;
+    /* A dismissal counts only if it came after the outage. */
+    int64_t age = model->merged_wall - MAX(seen->wall, model->log.dismissed);
     for (size_t i = 0; i < model->node_count; i++)
-        if (old_views_may_have_run_since(model->nodes[i], model_last_seen_age(model, node)))
+        if (old_views_may_have_run_since(model->nodes[i], age))
             return false;
     return !takeover_can_be_elected(model, node);
 }

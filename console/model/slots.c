@@ -50,9 +50,19 @@ static bool slots_has_heard(const struct model_node *node, const struct model_vi
            line->pong_received / 1000 > own->clock_us / 1000000 - own->uptime + SLACK_S;
 }
 
+/* Whether slotctl has last seen the node with this line's epoch and number of slots. */
+static bool slots_was_seen_as(const struct model_node *node, const struct model_view_node *line)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < line->range_count; i++)
+        count += line->ranges[i].last - line->ranges[i].first + 1u;
+    return node->last_seen.config_epoch == line->config_epoch && node->last_seen.slots == count;
+}
+
 /* A replica that returns after its primary has failed can learn that primary's latest epoch from a
  * third node, but doesn't drop the slots that have left it. Returns its line about the primary if a
- * node that has been in contact with the primary says otherwise; or NULL. */
+ * node says otherwise that has been in contact with the primary, or agrees with slotctl's state; or
+ * NULL. */
 static const struct model_view_node *slots_find_stale_line(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
@@ -66,7 +76,8 @@ static const struct model_view_node *slots_find_stale_line(const struct model *m
         const struct model_view_line *its = i != index ? model_find_line(model, i, primary) : NULL;
         if (its != NULL && its->node != own->node && its->node->range_count > 0 &&
             its->node->config_epoch == own->node->config_epoch &&
-            slots_has_heard(model->nodes[i], its))
+            (slots_has_heard(model->nodes[i], its) ||
+                slots_was_seen_as(model->nodes[primary], its->node)))
             return own->node;
     }
     return NULL;

@@ -627,7 +627,7 @@ static void start_first_after_an_outage(
     struct cluster *cluster, struct node *node, const char *text)
 {
     int port = node_port(node);
-    slotctl("-p %d check", node_port(cluster->nodes[1]));
+    slotctl("-p %d check --dismiss", node_port(cluster->nodes[1])); /* must not hide it later */
     for (int i = 0; i < cluster->count; i++)
         if (node_runs(cluster->nodes[i]))
             node_kill(cluster->nodes[i]);
@@ -685,7 +685,7 @@ static long long seconds_from_start_to_pong(struct node *node, struct node *othe
 
 /* The target has the highest epoch already, so Redis ignores what the other nodes say about it.
  * The slots from `first` on leave the shard. gains: the shard then gets a slot, and a new epoch. */
-static void expect_foreign_slots_to_be_refused(int first, bool gains)
+static void expect_foreign_slots_to_be_refused(int first, bool gains, bool all_fail)
 {
     struct cluster *cluster =
         cluster_start_mixed(0x3f, 3, 1, "appendonly yes\ncluster-allow-replica-migration no\n");
@@ -708,13 +708,19 @@ static void expect_foreign_slots_to_be_refused(int first, bool gains)
     }
     node_kill(cluster->nodes[0]);
     node_kill(target);
+    if (all_fail) { /* no running node has been in contact with the primary */
+        node_kill(cluster->nodes[4]);
+        node_kill(cluster->nodes[5]);
+        node_kill(cluster->nodes[1]);
+        node_restart(cluster->nodes[1]);
+    }
     node_restart(replica);
     if (gains) /* until it has its primary's new slot */
         wait_until(20000, strstr(node_text(replica, "CLUSTER NODES"), " 5462-") == NULL);
     wait_until(20000, slotctl("%s", takeover) != 1 || !slotctl_printed("haven't noticed yet"));
     cr_expect(
         slotctl_printed(scratch_printf("would take slots %d-5460", first)), "%s", slotctl_output);
-    if (first == 0)
+    if (first == 0 || all_fail)
         return;
     node_expect(replica, "OK", "CLUSTER DELSLOTSRANGE %d 5460", first);
     slotctl("%s", takeover);
@@ -724,15 +730,20 @@ static void expect_foreign_slots_to_be_refused(int first, bool gains)
 
 Test(console_nodes_conf, a_redis_replica_takes_no_slots_that_have_left_its_shard, CASE_TEST)
 {
-    expect_foreign_slots_to_be_refused(5400, false);
+    expect_foreign_slots_to_be_refused(5400, false, false);
 }
 
 Test(console_nodes_conf, a_redis_replica_takes_no_slots_of_a_drained_shard, CASE_TEST)
 {
-    expect_foreign_slots_to_be_refused(0, false);
+    expect_foreign_slots_to_be_refused(0, false, false);
 }
 
 Test(console_nodes_conf, a_redis_replica_takes_no_old_slots_with_a_new_epoch, CASE_TEST)
 {
-    expect_foreign_slots_to_be_refused(5400, true);
+    expect_foreign_slots_to_be_refused(5400, true, false);
+}
+
+Test(console_nodes_conf, a_redis_replica_takes_no_old_slots_after_an_outage, CASE_TEST)
+{
+    expect_foreign_slots_to_be_refused(5400, true, true);
 }
