@@ -141,7 +141,7 @@ const struct cli_command check_command = {
             "print nothing when all is well, for cron; hot keys and any use of MONITOR are still "
             "reported" },
         [CHECK_DISMISS] = { "--dismiss", NULL,
-            "stop reporting the key losses found so far, and views-outdated" } },
+            "stop reporting views-outdated and the key losses found so far" } },
     .examples = { { "slotctl -p 7001 check",
         "Discovers the cluster through the node on port 7001, and checks every node." } },
     .fields = check_fields,

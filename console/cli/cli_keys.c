@@ -667,11 +667,10 @@ static bool cli_keys_find_failovers(
     if (is_uncertain && !keys->is_sole_writer) /* see follow_note_primaries */
         cli_announce(keys->cli,
             "warning: slots were moving while keys were being written, and slotctl can't tell "
-            "whether a node has lost any. If one has failed or was restarted, or if a move was "
-            "abandoned, run slotctl check, and %s",
-            keys->replace
-                ? "run this command again, because keys may be missing or have their old values"
-                : "copy the missing keys again");
+            "whether a node has lost any. If a node has failed or was restarted, or if a move was "
+            "abandoned, %s: run slotctl check, and then %s",
+            keys->replace ? "keys may be missing or have their old values" : "keys may be missing",
+            keys->replace ? "run this command again" : "copy those keys again");
     return !slot_set_is_empty(slots);
 }
 

@@ -271,8 +271,8 @@ static bool cli_room_read_info(struct cli_room_node *node, struct bytes info, co
     return !node->limited || left - RESERVE >= need ||
            error_set(why,
                "stopped, because %s has only %s left below its maxmemory, and might evict keys: "
-               "writing %s is estimated to need up to %s. Raise the maxmemory, "
-               "or add --accept-loss",
+               "writing %s is estimated to need up to %s. Raise the maxmemory, or add "
+               "--accept-loss",
                node->name, format_bytes(&size, left > 0 ? left : 0), what,
                format_bytes(&needed, need + RESERVE));
 }

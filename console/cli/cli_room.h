@@ -50,7 +50,7 @@ bool cli_room_take(struct cli_room *room, const struct address *address, int64_t
 /* Every node is asked again before its next key, as is needed after a restart. NULL is fine. */
 void cli_room_forget_budgets(struct cli_room *room);
 /* Asks the node how much is left, and takes the bytes. Writes still in flight may not be counted.
- * False: nothing must be written. `what` is for the error, such as "the key a". */
+ * False: nothing must be written. `what` names the data in the error, such as "the key user:1". */
 bool cli_room_ask(struct cli_room *room, const struct address *address, const char *what,
     int64_t need, struct error *why);
 

@@ -231,9 +231,9 @@ static void findings_find_cycle(
                 first.text, second.text);
         }
         finding_advise(finding,
-            "%s. Also %s. Then %s. The other node's keys will be replaced. A node that was started "
-            "from an old copy of its directory has the older data. Finally, run slotctl check "
-            "again",
+            "%s. Also %s. If a node was started from an old copy of its directory, its data is the "
+            "older of the two. Then %s. This replaces the other node's keys. Finally, run slotctl "
+            "check again",
             recovery_backup_describe_memory(model, i).text,
             recovery_backup_describe_memory(model, other).text, choice.text);
     }

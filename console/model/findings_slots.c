@@ -167,9 +167,8 @@ static void findings_advise_nameless(struct finding *finding, const struct model
     else
         finding_advise(finding,
             "first look for its old files: it may have been started in an empty directory. If they "
-            "include its nodes.conf, free its address by stopping the node that has it now (but if "
-            "that is another member of the cluster, leave it running and use a different address), "
-            "and %s. If it has lost "
+            "include its nodes.conf, stop the node that now has its address (unless that is "
+            "another member of the cluster: then use a different address), and %s. If it has lost "
             "its nodes.conf, add it again: %s replace %s HOST:PORT",
             otherwise, finding_command(model, entry).text, finding->name);
 }

@@ -181,9 +181,9 @@ int model_find_shard(const struct model *model, struct bytes name, struct error 
 /* Milliseconds from node->last_seen to the last merge. */
 int64_t model_last_seen_age(const struct model *model, const struct model_node *node);
 
-/* The primary of a disconnected replica, if that is in turn its replica, as after a start with an old
- * nodes.conf. That includes a primary that is a disconnected replica only in INFO. MODEL_NOBODY:
- * neither is the case. */
+/* Returns the primary of a disconnected replica if the two are replicas of each other, as can happen
+ * after a start with an old nodes.conf. A primary also counts if INFO reports it as a disconnected
+ * replica, although CLUSTER NODES doesn't. Otherwise returns MODEL_NOBODY. */
 int model_find_mutual_replica(const struct model *model, const struct model_node *replica);
 /* The replica's primary; NULL unless the two are connected and can be compared. */
 const struct model_node *model_primary_to_compare(

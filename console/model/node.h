@@ -228,8 +228,8 @@ struct model_last_seen {
      * replica since; otherwise 0. */
     int64_t empty_at;
     unsigned slots, first_slot; /* how many it owned, and the lowest */
-    uint64_t config_epoch;      /* 0: not known */
     unsigned slots_crc;         /* see lost_keys_crc_slots; 0: not known */
+    uint64_t config_epoch;      /* 0: not known */
     bool is_replica;   /* the slots are those of its primary, which was down or had lost data */
     bool had_surplus;  /* see model_has_surplus */
     bool is_split;     /* the node was a last copy, or the primary of one, so their data differed */

@@ -14,7 +14,8 @@ static bool old_views_may_have_run_since(const struct model_node *node, int64_t 
            (!finding_has_figures(node) || (node->figures.uptime + 1) * 1000 > age_ms);
 }
 
-/* Epochs only grow. Slots can move without a new epoch, so there it is unknown which is newer. */
+/* A lower epoch is always the older one. Slots can also move without a new epoch, so a view with the
+ * same epoch and other slots may be either older or newer than slotctl's state. */
 static bool old_views_have_missed(const struct model *model, const struct model_node *node)
 {
     const struct model_last_seen *seen = &node->last_seen;
@@ -107,13 +108,13 @@ static void old_views_find(
         return;
     finding_advise(
         finding_add(findings, row, model, missed, "%s", old_views_describe(model, missed).text),
-        "first copy the files of all nodes, then run SAVE on those that are running, and copy "
-        "their RDB files, too: a primary that returns can replace their keys with its own, even "
-        "if it has none. Don't promote a replica yet: that could be undone, or delete another "
-        "shard's keys. After that, start a node of another shard that was running until the "
-        "outage, preferably one with an append-only file: it knows the current configuration. "
-        "Then run slotctl check again. If no such node is left, or if you know that the running "
-        "nodes are right, remove this message with slotctl check --dismiss");
+        "first copy the data files of all nodes. Then run SAVE on the running nodes, and copy the "
+        "new RDB files as well, because a returning primary can overwrite their keys, even if it "
+        "is empty. Don't promote a replica yet: the promotion could be undone, or could delete "
+        "another shard's keys. After that, start a node of another shard that was running until "
+        "the outage, preferably one with an append-only file, and run slotctl check again. That "
+        "node has the current configuration. If no such node is left, or if you know that the "
+        "running nodes are right, dismiss this message with slotctl check --dismiss");
 }
 
 void old_views_qualify_advice(const struct model *model, struct findings *findings)

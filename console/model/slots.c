@@ -40,8 +40,8 @@ static void slots_apply_claim(struct model *model, const struct model_view_node 
     }
 }
 
-/* Whether the node has had a pong from the other one since its start. Redis and Valkey also set that
- * time when they load nodes.conf. */
+/* Whether the viewer has received a pong from the line's node since it started. Redis and Valkey
+ * also set pong_received when they load nodes.conf, hence the slack. */
 static bool slots_has_heard(const struct model_node *node, const struct model_view_line *line)
 {
     enum { SLACK_S = 2 };
@@ -59,18 +59,20 @@ static bool slots_was_seen_as(const struct model_node *node, const struct model_
     return node->last_seen.config_epoch == line->config_epoch && node->last_seen.slots == count;
 }
 
-/* A replica that returns after its primary has failed can learn that primary's latest epoch from a
- * third node, but doesn't drop the slots that have left it. Returns its line about the primary if a
- * node says otherwise that has been in contact with the primary, or agrees with slotctl's state; or
- * NULL. */
+/* A replica that restarts while its primary is down can learn that primary's latest epoch from a
+ * third node, but keeps listing slots that the primary has given away. Returns the replica's line
+ * about its primary if a more reliable view differs at the same epoch; otherwise NULL. A view is more
+ * reliable if its node has been in contact with the primary, or if it matches slotctl's state. */
 static const struct model_view_node *slots_find_stale_line(const struct model *model, int index)
 {
     const struct model_node *node = model->nodes[index];
-    int primary = node->replica ? model_find_id(model, &node->primary) : MODEL_NOBODY;
+    if (!node->replica || !finding_has_figures(node) || node->figures.link_up ||
+        node->figures.link_down_for >= 0)
+        return NULL;
+    int primary = model_find_id(model, &node->primary);
     const struct model_view_line *own =
         primary != MODEL_NOBODY ? model_find_line(model, index, primary) : NULL;
-    if (own == NULL || !model_node_is_lost(model->nodes[primary]) || !finding_has_figures(node) ||
-        node->figures.link_up || node->figures.link_down_for >= 0 || slots_has_heard(node, own))
+    if (own == NULL || !model_node_is_lost(model->nodes[primary]) || slots_has_heard(node, own))
         return NULL;
     for (int i = 0; i < (int)model->node_count; i++) {
         const struct model_view_line *its = i != index ? model_find_line(model, i, primary) : NULL;

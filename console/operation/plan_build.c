@@ -573,7 +573,7 @@ static void plan_build_note_small_replicas(struct plan *plan, const struct model
             capacity_find_room(node, arrival.bytes, arrival.expiring) == CAPACITY_EVICTS)
             plan_note(plan,
                 "warning: the keys may exceed the maxmemory of replica %s, which would then evict "
-                "some%s. Raise its limit first",
+                "keys%s. Raise its limit first",
                 finding_node_name(model, i).text,
                 model_node_ignores_maxmemory(node) ? " after a failover" : "");
     }

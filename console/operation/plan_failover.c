@@ -318,7 +318,7 @@ static bool plan_failover_make(const struct model *model, int node, enum plan_fa
         }
         int missed = old_views_find_missed(model);
         if (missed != MODEL_NOBODY) {
-            plan_add_loss(plan, "The takeover may be undone, or delete another shard's keys.");
+            plan_add_loss(plan, "The takeover may be undone, or may delete another shard's keys.");
             plan_note(plan,
                 "warning: %s. A primary that returns may undo this takeover, or lose slots and "
                 "their keys because of it, so first copy the files of all nodes",

@@ -163,8 +163,8 @@ bool command_rename(const struct bytes *words, size_t count, struct error *error
         return error_set(error, "the name of a command can't contain a NUL byte");
     if ((bytes_is(name, "ping") || bytes_is(name, "replconf")) &&
         command_find_original(name.data, name.len) != found)
-        return error_set(error, "PING and REPLCONF are reserved for replication, so another "
-                                "command can't be given one of these names");
+        return error_set(error, "the names PING and REPLCONF are reserved for replication, so no "
+                                "other command can be renamed to them");
     struct command_entry *entry = &command_entries[found->id];
     const char *before = entry->called;
     entry->called = NULL;

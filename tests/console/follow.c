@@ -536,7 +536,6 @@ Test(console_follow, keys_that_have_become_inaccessible_are_reported, VARIANT_TE
     expect_end(1, "1 key could not be copied");
 }
 
-/* Only the scan has named the key, and this cluster may have its last accessible copy. */
 /* The two halves of a MIGRATE are read in different rounds, and the move is abandoned in between. */
 Test(console_follow, a_key_that_only_seems_deleted_on_its_owner_is_copied_again, CASE_TEST)
 {
@@ -562,6 +561,7 @@ Test(console_follow, a_key_that_only_seems_deleted_on_its_owner_is_copied_again,
     node_expect(target->nodes[0], "value", "GET b");
 }
 
+/* Only the scan has named the key, and this cluster may have its last accessible copy. */
 Test(console_follow, earlier_copies_of_inaccessible_keys_are_kept, VARIANT_TEST)
 {
     struct cluster *source = start_source_for_strays();
